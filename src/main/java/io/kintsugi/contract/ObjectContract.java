@@ -20,6 +20,10 @@ public final class ObjectContract {
   public static final Topic<PutForsaken> PUT_FORSAKEN =
       new Topic<>("object.event.put-forsaken.v1", PutForsaken.class);
 
+  /// The same of a copy.
+  public static final Topic<CopyForsaken> COPY_FORSAKEN =
+      new Topic<>("object.event.copy-forsaken.v1", CopyForsaken.class);
+
   /// Ask with [io.kintsugi.kernel.Bus#askWhile]: the answer comes when the object is committed.
   public static final Call<PutObject, Stored> PUT_OBJECT =
       new Call<>("object.call.put-object.v1", PutObject.class, Stored.class);
@@ -75,6 +79,9 @@ public final class ObjectContract {
 
   /// A PUT of an object, a part or a file of a tree, known by its body.
   public record PutForsaken(BlobOffer body) {}
+
+  /// A copy of an object or a part, known by the id that it was asked for with.
+  public record CopyForsaken(String requestId) {}
 
   /// An object that is stored.
   ///
@@ -138,6 +145,7 @@ public final class ObjectContract {
   /// Writes new segments from the verified bytes of another object.
   ///
   /// @param info null: content type, headers and metadata of the source are kept
+  /// @param requestId by which it can be forsaken; null: it cannot
   public record CopyObject(
       String sourceBucket,
       String sourceKey,
@@ -146,7 +154,7 @@ public final class ObjectContract {
       String bucket,
       String key,
       @Nullable ObjectInfo info,
-      Condition condition) {}
+      Condition condition, @Nullable String requestId) {}
 
   /// Likewise a part. A range that is not wholly within the source fails with INVALID_RANGE.
   public record CopyPart(
@@ -159,7 +167,7 @@ public final class ObjectContract {
       String bucket,
       String key,
       String uploadId,
-      int number) {}
+      int number, @Nullable String requestId) {}
 
   /// How the data path of one verticle instance is doing, once a second while anybody wants
   /// something of it.

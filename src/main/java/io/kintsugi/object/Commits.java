@@ -130,7 +130,7 @@ final class Commits {
   }
 
   /// Who sent it may have written the key anew since: it must not come to stand behind that.
-  private static Failure forsaken() {
+  static Failure forsaken() {
     return Failure.of(FailureCode.CANCELLED, "nobody waits for the write any more");
   }
 

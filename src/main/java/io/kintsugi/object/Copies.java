@@ -1,5 +1,8 @@
 package io.kintsugi.object;
 
+import io.kintsugi.contract.ObjectContract;
+import java.util.HashSet;
+import java.util.Set;
 import io.kintsugi.contract.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.CatalogContract.Wanted;
 import io.kintsugi.contract.Condition;
@@ -28,18 +31,31 @@ final class Copies {
   private final Writes writes;
   private final Commits commits;
 
+  /// Requests whose askers wait to hear what became of them.
+  private final Set<String> awaited = new HashSet<>();
+
   Copies(Workshop shop, Gets gets, Jobs jobs, Writes writes, Commits commits) {
     this.shop = shop;
     this.gets = gets;
     this.jobs = jobs;
     this.writes = writes;
     this.commits = commits;
+    shop.world().bus().listen(ObjectContract.COPY_FORSAKEN, forsaken -> awaited.remove(forsaken.requestId()));
   }
 
   Future<Stored> copyObject(CopyObject copy) {
-    return isOfItself(copy)
+    var stored = isOfItself(copy)
         ? describeAnew(copy, TRIES_MAX)
         : source(copy).compose(entry -> copyObject(copy, entry, copy.condition()));
+    return awaiting(copy.requestId(), stored);
+  }
+
+  private <A> Future<A> awaiting(@Nullable String requestId, Future<A> answer) {
+    if (requestId != null) {
+      awaited.add(requestId);
+      answer.onComplete(_ -> awaited.remove(requestId));
+    }
+    return answer;
   }
 
   private static boolean isOfItself(CopyObject copy) {
@@ -74,18 +90,18 @@ final class Copies {
   private Future<Stored> copyObject(CopyObject copy, ObjectEntry entry, Condition condition) {
     var info = copy.info() == null ? entry.info() : copy.info();
     return jobs.object(copy.bucket(), copy.key(), entry.info().sizeBytes(), info)
-        .compose(job -> copyObject(job, entry, condition));
+        .compose(job -> copyObject(job, entry, condition, copy.requestId()));
   }
 
-  private Future<Stored> copyObject(WriteJob job, ObjectEntry entry, Condition condition) {
+  private Future<Stored> copyObject(WriteJob job, ObjectEntry entry, Condition condition, @Nullable String requestId) {
     var whole = new Ranges.Satisfiable(0, entry.info().sizeBytes());
     return writes.write(
         job,
-        new Read<Stored>(entry, whole) {
+        new Read<Stored>(entry, whole, requestId) {
           @Override
           public Future<Stored> commit(Writer.Written written, WriteSession.Hold hold) {
             return commits
-                .commitObject(job, written, condition, hold, () -> true)
+                .commitObject(job, written, condition, hold, this::isAwaited)
                 .map(stored ->
                     new Stored(
                         stored.versionId(), stored.info(), stored.publicId(), entry.publicId()));
@@ -94,7 +110,7 @@ final class Copies {
   }
 
   Future<PartStored> copyPart(CopyPart copy) {
-    return gets.find(
+    var stored = gets.find(
             copy.sourceBucket(),
             copy.sourceKey(),
             copy.sourceVersionId(),
@@ -104,6 +120,7 @@ final class Copies {
         .compose(entry ->
             Gets.range(entry, copy.first(), copy.last(), null)
                 .compose(range -> copyPart(copy, entry, range)));
+    return awaiting(copy.requestId(), stored);
   }
 
   /// A reader is content with what is there; a part would be shorter than its maker believes.
@@ -119,11 +136,11 @@ final class Copies {
         .compose(job ->
             writes.write(
                 job,
-                new Read<PartStored>(entry, range) {
+                new Read<PartStored>(entry, range, copy.requestId()) {
                   @Override
                   public Future<PartStored> commit(Writer.Written written, WriteSession.Hold hold) {
                     return commits
-                        .commitPart(job, written, hold, () -> true)
+                        .commitPart(job, written, hold, this::isAwaited)
                         .map(part ->
                             new PartStored(part.etag(), part.sizeBytes(), entry.publicId()));
                   }
@@ -150,10 +167,16 @@ final class Copies {
   private abstract class Read<A> implements Writes.Body<A> {
     private final ObjectEntry entry;
     private final Ranges.Satisfiable range;
+    private final @Nullable String requestId;
 
-    Read(ObjectEntry entry, Ranges.Satisfiable range) {
+    Read(ObjectEntry entry, Ranges.Satisfiable range, @Nullable String requestId) {
       this.entry = entry;
       this.range = range;
+      this.requestId = requestId;
+    }
+
+    boolean isAwaited() {
+      return requestId == null || awaited.contains(requestId);
     }
 
     @Override
@@ -174,7 +197,9 @@ final class Copies {
       reader
           .next()
           .onSuccess(pieces -> {
-            if (pieces.isEmpty()) {
+            if (!isAwaited()) {
+ fed.fail(Commits.forsaken());
+ } else if (pieces.isEmpty()) {
               CrashPoint.COPY_READ.pass();
               fed.complete();
             } else {

@@ -1,5 +1,6 @@
 package io.kintsugi.s3;
 
+import io.kintsugi.kernel.Call;
 import io.kintsugi.contract.CatalogContract;
 import io.kintsugi.contract.Condition;
 import io.kintsugi.contract.ObjectContract;
@@ -61,10 +62,7 @@ final class CopyHandlers {
       Condition condition,
       @Nullable ObjectInfo info) {
     var source = copy.source();
-    return world
-        .bus()
-        .ask(
-            ObjectContract.COPY_OBJECT,
+    return askWhileAwaited(requested.exchange(), ObjectContract.COPY_OBJECT,
             new ObjectContract.CopyObject(
                 source.bucket(),
                 source.key(),
@@ -73,7 +71,7 @@ final class CopyHandlers {
                 copy.bucket(),
                 copy.key(),
                 info,
-                Preconditions.ofTarget(requested.head())));
+                Preconditions.ofTarget(requested.head()), requested.exchange().id()));
   }
 
   Future<Void> part(Requested requested, Operation.UploadPartCopy copy) {
@@ -85,10 +83,7 @@ final class CopyHandlers {
     var answer =
         sourceCondition(head, source)
             .compose(condition ->
-                world
-                    .bus()
-                    .ask(
-                        ObjectContract.COPY_PART,
+                askWhileAwaited(requested.exchange(), ObjectContract.COPY_PART,
                         new ObjectContract.CopyPart(
                             source.bucket(),
                             source.key(),
@@ -99,7 +94,7 @@ final class CopyHandlers {
                             copy.bucket(),
                             copy.key(),
                             copy.uploadId(),
-                            copy.number())))
+                            copy.number(), requested.exchange().id())))
             .map(stored -> {
               requested.exchange().announce(SOURCE_VERSION_ID, stored.sourcePublicId());
               return Xml.document("CopyPartResult")
@@ -108,6 +103,13 @@ final class CopyHandlers {
             })
             .recover(CopyHandlers::ofMarker);
     return patience.answer(requested.exchange(), answer);
+  }
+
+  /// A client that gave up may write the key anew: the copy must not come to stand behind that.
+  private <Q extends Record, A extends Record> Future<A> askWhileAwaited(Exchange exchange, Call<Q, A> call, Q question) {
+    var answer = world.bus().ask(call, question);
+    exchange.onGivenUp(answer, () -> world.bus().publish(ObjectContract.COPY_FORSAKEN, new ObjectContract.CopyForsaken(exchange.id())));
+    return answer;
   }
 
   /// A marker has nothing to copy, and the headers of a failed read say nothing of a copy's target.

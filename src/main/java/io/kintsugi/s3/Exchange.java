@@ -1,5 +1,7 @@
 package io.kintsugi.s3;
 
+import io.kintsugi.kernel.FailureCode;
+import io.vertx.core.Future;
 import io.kintsugi.kernel.Failure;
 import io.kintsugi.kernel.Trace;
 import io.kintsugi.kernel.World;
@@ -76,12 +78,27 @@ final class Exchange {
     operation = what;
   }
 
+  String id() {
+    return id;
+  }
+
   /// What to do when the client goes away before its answer is complete.
   void onGone(Runnable task) {
     onGone = task;
     if (gone) {
       task.run();
     }
+  }
+
+  /// What to do when nobody waits for work any more that may still go on: the client went away, or
+  /// is told that it took too long.
+  void onGivenUp(Future<?> work, Runnable task) {
+    onGone(task);
+    work.onFailure(cause -> {
+      if (Failure.from(cause).is(FailureCode.TIMEOUT)) {
+        task.run();
+      }
+    });
   }
 
   /// True while the client waits for a word before it sends its body.

@@ -296,7 +296,7 @@ final class House extends VerticleBase {
       String from, String to, @Nullable Condition source, @Nullable ObjectInfo info) {
     var question =
         new CopyObject(
-            FakeCatalog.BUCKET, from, null, source, FakeCatalog.BUCKET, to, info, Condition.NONE);
+            FakeCatalog.BUCKET, from, null, source, FakeCatalog.BUCKET, to, info, Condition.NONE, to);
     return world().bus().ask(ObjectContract.COPY_OBJECT, question);
   }
 
@@ -312,7 +312,7 @@ final class House extends VerticleBase {
             FakeCatalog.BUCKET,
             "whole",
             FakeCatalog.UPLOAD,
-            1);
+            1, "whole");
     return world().bus().ask(ObjectContract.COPY_PART, question);
   }
 

@@ -1,5 +1,7 @@
 package io.kintsugi.object;
 
+import io.kintsugi.contract.ObjectContract;
+import org.junit.jupiter.params.provider.ValueSource;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -150,6 +152,20 @@ class ObjectWriteFaultsTest extends InHouse {
     assertThat(copied.info().etag()).isEqualTo(md5(fresh));
     assertThat(copied.info().contentType()).isEqualTo("image/png");
     assertWhole("k", fresh);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  @DisplayName("F6: a copy that its client gave up does not come back over newer bytes")
+  void aCopyThatNobodyWaitsForIsNotCommitted(boolean part) {
+    house.put("from", House.random(1, 1000));
+    var failure = house.failing(() -> {
+      Future<?> copy = part ? house.copyingPart("from", 0, 9) : house.copying("from", "whole", null, null);
+      house.world().bus().publish(ObjectContract.COPY_FORSAKEN, new ObjectContract.CopyForsaken("whole"));
+      return copy;
+    });
+    assertThat(failure.code()).isEqualTo(FailureCode.CANCELLED);
+    assertThat(house.catalog.commits).hasSize(1);
   }
 
   @Test

@@ -215,6 +215,17 @@ class S3WireTest {
   }
 
   @Test
+  @DisplayName("F6: the storage is told of a client that leaves before its copy is made")
+  void whoLeavesBeforeTheCopyIsNotWaitedFor() throws Exception {
+    try (var client = connect()) {
+      var headers = Map.of("Content-Length", "0", "x-amz-copy-source", "/b-1/any");
+      client.send(client.head("PUT", "/b-1/fault/slow-ever", UNSIGNED, headers));
+      node.storage.awaitBroken("taken fault/slow-ever");
+    }
+    node.storage.awaitBroken("answer fault/slow-ever");
+  }
+
+  @Test
   void requestsFollowEachOtherOnOneConnection() throws IOException {
     try (var client = connect()) {
       for (int i = 0; i < 50; i++) {

@@ -43,8 +43,8 @@ final class TwinStorage extends VerticleBase {
   /// Streams that failed on their way, as `put <key>` and `get <key>`.
   final BlockingQueue<String> broken = new LinkedBlockingQueue<>();
 
-  /// Bodies whose answer never comes.
-  private final Map<BlobOffer, String> endless = new ConcurrentHashMap<>();
+  /// Keys of writes whose answer never comes, by their body or their request id.
+  private final Map<Object, String> endless = new ConcurrentHashMap<>();
 
   /// How many bytes were asked for by readers.
   final AtomicLong sentBytes = new AtomicLong();
@@ -110,6 +110,7 @@ final class TwinStorage extends VerticleBase {
                 broken.add("answer " + key);
               }
             });
+    world().bus().listen(ObjectContract.COPY_FORSAKEN, forsaken -> broken.add("answer " + endless.get(forsaken.requestId())));
     world().bus().answer(ObjectContract.PUT_PART, this::putPart);
     world().bus().answer(ObjectContract.GET_OBJECT, this::get);
     return world().bus().registered();
@@ -185,6 +186,8 @@ final class TwinStorage extends VerticleBase {
     }
     Promise<ObjectContract.Stored> done = Promise.promise();
     if (ask.key().equals(FAULT + "slow-ever")) {
+      endless.put(String.valueOf(ask.requestId()), ask.key());
+      broken.add("taken " + ask.key());
       return done.future();
     }
     vertx.setTimer(
