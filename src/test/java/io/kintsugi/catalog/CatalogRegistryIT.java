@@ -362,6 +362,26 @@ class CatalogRegistryIT {
   }
 
   @Test
+  @DisplayName("T11: a shard that is known to be rotten is no reason to give up a sound one")
+  void noOriginIsReplacedForTheSakeOfARottenShard() {
+    var segment = put("k");
+    var at = segment.locations().get(1);
+    var damage = new Damage(segment.writeId(), 1, at.attemptId(), "o1", Evidence.CORRUPT, false, "rot");
+    house.ask(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
+    assertThat(house.refusal(SAVE_ORIGIN_ROW, replaced("o2")).detail("segments")).isEqualTo("1");
+    assertThat(house.ask(SAVE_ORIGIN_ROW, replaced("o1")).state()).isEqualTo("new");
+  }
+
+  @Test
+  @DisplayName("T11: nor is one on an origin that was declared lost")
+  void noOriginIsReplacedForTheSakeOfALostOne() {
+    put("k");
+    house.sql("INSERT INTO origin_absence (origin_id, since, declared) VALUES ('o1', now(), true)");
+    assertThat(house.refusal(SAVE_ORIGIN_ROW, replaced("o2")).detail("segments")).isEqualTo("1");
+    assertThat(house.ask(SAVE_ORIGIN_ROW, replaced("o1")).state()).isEqualTo("new");
+  }
+
+  @Test
   void whatLayOnAnOriginThatWasRemovedByForceIsReportedMissing() {
     put("k");
     assertThat(house.ask(DROP_ORIGIN, new DropOrigin("o1", true)).segments()).isEqualTo(1);
