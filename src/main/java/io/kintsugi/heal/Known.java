@@ -99,7 +99,6 @@ record Known(
   /// Whether it is damaged where it is to leave: there it is mended, if it can go nowhere yet.
   boolean isStranded(OriginState home) {
     return isDamaged()
-        && !isAbsent()
         && home.marker().equals(OURS)
         && home.flags().contains(OriginState.DRAINING);
   }

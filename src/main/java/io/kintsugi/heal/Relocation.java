@@ -1,5 +1,6 @@
 package io.kintsugi.heal;
 
+import io.kintsugi.contract.CatalogHealContract.Damage;
 import io.kintsugi.contract.OriginContract.OriginState;
 import java.util.List;
 import java.util.Map;
@@ -33,7 +34,7 @@ sealed interface Relocation {
     if (claim.isRebalance()) {
       boolean goes = first && distrusted.isEmpty() && !claim.isEverywhere();
       var place = goes ? shards.evened() : Map.<Integer, OriginState>of();
-      return place.isEmpty() ? new Nothing() : new Copy(List.copyOf(place.keySet()), place);
+      return place.isEmpty() ? rest(claim, shards) : new Copy(List.copyOf(place.keySet()), place);
     }
     if (!claim.isMove()) {
       return new Nothing();
@@ -45,6 +46,15 @@ sealed interface Relocation {
     }
     return shards.isStuck() || !leaving.isEmpty()
         ? new Stuck("what is to leave cannot be read now")
-        : new Nothing();
+        : rest(claim, shards);
+  }
+
+  /// A good end would call healthy what was reported and cannot be read, and try it again at once.
+  private static Relocation rest(Claim claim, Shards shards) {
+    var reported = claim.task().known().stream().map(Damage::attemptId).toList();
+    boolean unread =
+        shards.known().stream()
+            .anyMatch(shard -> !shard.isHealthy() && reported.contains(shard.location().attemptId()));
+    return unread ? new Stuck("a shard that was reported cannot be read now") : new Nothing();
   }
 }

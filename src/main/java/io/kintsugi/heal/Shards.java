@@ -386,7 +386,8 @@ final class Shards {
           }
           for (int index : homeless.subList(next, homeless.size())) {
             var home = origins.get(get(index).location().originId());
-            if (home != null && get(index).isStranded(home) && !refused.contains(home.id())) {
+            boolean stays = home != null && !isAway(index) && get(index).isStranded(home);
+            if (home != null && stays && !refused.contains(home.id())) {
               places.put(index, home);
             }
           }
