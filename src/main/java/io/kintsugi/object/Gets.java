@@ -111,10 +111,10 @@ final class Gets {
   }
 
   private Future<Reading> open(ObjectEntry entry, Ranges.Satisfiable range, BlobTicket into) {
+    var reader = new Reader(shop, entry, range.offset(), range.lengthBytes());
     return shop.admission()
         .enter(Reader.memoryBytes(entry, range.lengthBytes()))
         .compose(permit -> {
-          var reader = new Reader(shop, entry, range.offset(), range.lengthBytes());
           return reader
               .next()
               .compose(first ->

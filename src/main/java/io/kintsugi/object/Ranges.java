@@ -70,6 +70,11 @@ sealed interface Ranges {
       }
       begin += segment.sizeBytes();
     }
+    long found = pieces.stream().mapToLong(Piece::lengthBytes).sum();
+    if (found != lengthBytes) {
+      // A read that ends early would pass for a whole one.
+      throw new IllegalArgumentException("the segments hold %d of %d bytes from %d".formatted(found, lengthBytes, offset));
+    }
     return pieces;
   }
 }
