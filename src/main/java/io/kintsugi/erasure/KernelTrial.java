@@ -19,6 +19,8 @@ final class KernelTrial {
   /// A kernel is warm when its best round has not become better for this long.
   private static final Duration SETTLED = Duration.ofMillis(200);
 
+  private static final Duration RACE = Duration.ofMillis(500);
+
   private static final int SOURCES_MAX = 8;
   private static final int CELL_BYTES = 8 * 1024;
 
@@ -62,20 +64,39 @@ final class KernelTrial {
       return reference;
     }
     var trial = new KernelTrial();
-    var fastest = reference;
-    long bestNanos = trial.bestRoundNanos(reference, Long.MAX_VALUE);
+    var sound = new ArrayList<>(List.of(reference));
+    long referenceNanos = trial.bestRoundNanos(reference, Long.MAX_VALUE);
     long previousNanos = Long.MAX_VALUE;
     for (var candidate : candidates.subList(0, candidates.size() - 1)) {
-      long nanos = trial.bestRoundNanos(candidate, bestNanos);
-      if (nanos < bestNanos && trial.agrees(candidate, reference)) {
-        fastest = candidate;
-        bestNanos = nanos;
+      long nanos = trial.bestRoundNanos(candidate, referenceNanos);
+      if (trial.agrees(candidate, reference)) {
+        sound.add(candidate);
       }
       if (nanos > previousNanos) {
-        return fastest;
+        break;
       }
       previousNanos = nanos;
     }
+    return trial.race(sound);
+  }
+
+  /// The one with the best round, of rounds in turns. Timed one after the other, a kernel that met
+  /// a busy moment, or was not compiled yet, would lose to one of half its speed for good.
+  private Kernel race(List<Kernel> kernels) {
+    var fastest = kernels.getFirst();
+    long bestNanos = Long.MAX_VALUE;
+    long deadline = System.nanoTime() + RACE.toNanos();
+    do {
+      for (var kernel : kernels) {
+        long before = System.nanoTime();
+        round(kernel, TO);
+        long nanos = System.nanoTime() - before;
+        if (nanos < bestNanos) {
+          fastest = kernel;
+          bestNanos = nanos;
+        }
+      }
+    } while (System.nanoTime() - deadline < 0);
     return fastest;
   }
 

@@ -14,10 +14,10 @@ import jdk.incubator.vector.VectorSpecies;
 /// A weighted sum is a polynomial in x: the coefficient of x^7 is the sum of the sources whose
 /// weight has bit 7, and so on. Horner's rule computes it with one doubling for each power.
 ///
-/// Doubling is written out seven times, and there are two loops, for the compiler: it does not
-/// inline a method of vectors that it has already compiled to much code, and gives up on a loop of
-/// twice the length. In both cases each vector becomes an object on the heap, and the loop twenty
-/// times slower.
+/// Doubling is written out seven times, and sums are shared between the powers, for the compiler:
+/// it does not inline a method of vectors that it has already compiled to much code, and gives up
+/// on a loop that is much longer than this one. In both cases each vector becomes an object on the
+/// heap, and the loop twenty times slower: measure before changing anything here.
 final class SixPlusTwoKernel implements Kernel {
   private static final VectorSpecies<Byte> SPECIES = ByteVector.SPECIES_256;
   private static final int LANES = SPECIES.length();
@@ -27,9 +27,6 @@ final class SixPlusTwoKernel implements Kernel {
 
   /// The field's polynomial without x^8, which has left the byte when it is subtracted.
   private static final byte REST = 0x1d;
-
-  /// So small that the sources are still in the first cache when the second loop reads them.
-  private static final int TILE_BYTES = 2048;
 
   private final Kernel other;
 
@@ -64,15 +61,10 @@ final class SixPlusTwoKernel implements Kernel {
       other.bothSums(weights, sources, plain, weighted, from, to);
       return;
     }
-    for (int tile = from; tile < to; tile += TILE_BYTES) {
-      int end = Math.min(tile + TILE_BYTES, to);
-      plainAndHighPowers(sources, plain, weighted, tile, end);
-      lowPowers(sources, weighted, tile, end);
-    }
+    parity(sources, plain, weighted, from, to);
   }
 
-  private static void plainAndHighPowers(
-      byte[][] sources, byte[] plain, byte[] weighted, int from, int to) {
+  private static void parity(byte[][] sources, byte[] plain, byte[] weighted, int from, int to) {
     byte[] s0 = sources[0];
     byte[] s1 = sources[1];
     byte[] s2 = sources[2];
@@ -87,44 +79,23 @@ final class SixPlusTwoKernel implements Kernel {
       var d3 = fromArray(SPECIES, s3, p);
       var d4 = fromArray(SPECIES, s4, p);
       var d5 = fromArray(SPECIES, s5, p);
-      var d14 = d1.lanewise(XOR, d4);
-      var d235 = d2.lanewise(XOR, d3).lanewise(XOR, d5);
-      fromArray(SPECIES, s0, p).lanewise(XOR, d14).lanewise(XOR, d235).intoArray(plain, p);
-      var sum = d1.lanewise(XOR, d235);
-      var over = zero.blend(rest, sum.lt(zero));
-      sum = sum.add(sum).lanewise(XOR, over).lanewise(XOR, d14).lanewise(XOR, d5);
-      over = zero.blend(rest, sum.lt(zero));
-      sum = sum.add(sum).lanewise(XOR, over).lanewise(XOR, d1).lanewise(XOR, d3);
-      over = zero.blend(rest, sum.lt(zero));
-      sum = sum.add(sum).lanewise(XOR, over).lanewise(XOR, d2).lanewise(XOR, d4);
-      sum.intoArray(weighted, p);
-    }
-  }
-
-  private static void lowPowers(byte[][] sources, byte[] weighted, int from, int to) {
-    byte[] s0 = sources[0];
-    byte[] s1 = sources[1];
-    byte[] s2 = sources[2];
-    byte[] s3 = sources[3];
-    byte[] s4 = sources[4];
-    byte[] s5 = sources[5];
-    var zero = ByteVector.zero(SPECIES);
-    var rest = ByteVector.broadcast(SPECIES, REST);
-    for (int p = from; p < to; p += LANES) {
-      var d2 = fromArray(SPECIES, s2, p);
-      var d3 = fromArray(SPECIES, s3, p);
-      var d5 = fromArray(SPECIES, s5, p);
-      var d24 = d2.lanewise(XOR, fromArray(SPECIES, s4, p));
-      var d01 = fromArray(SPECIES, s0, p).lanewise(XOR, fromArray(SPECIES, s1, p));
-      var sum = fromArray(SPECIES, weighted, p);
-      var over = zero.blend(rest, sum.lt(zero));
-      sum = sum.add(sum).lanewise(XOR, over).lanewise(XOR, d3).lanewise(XOR, d5);
-      over = zero.blend(rest, sum.lt(zero));
-      sum = sum.add(sum).lanewise(XOR, over).lanewise(XOR, d2).lanewise(XOR, d3);
-      over = zero.blend(rest, sum.lt(zero));
-      sum = sum.add(sum).lanewise(XOR, over).lanewise(XOR, d24);
-      over = zero.blend(rest, sum.lt(zero));
-      sum = sum.add(sum).lanewise(XOR, over).lanewise(XOR, d01).lanewise(XOR, d2);
+      var d12 = d1.lanewise(XOR, d2);
+      var d13 = d1.lanewise(XOR, d3);
+      var d23 = d2.lanewise(XOR, d3);
+      var d24 = d2.lanewise(XOR, d4);
+      var d35 = d3.lanewise(XOR, d5);
+      var d012 = d12.lanewise(XOR, fromArray(SPECIES, s0, p));
+      var d345 = d35.lanewise(XOR, d4);
+      var d145 = d345.lanewise(XOR, d13);
+      d012.lanewise(XOR, d345).intoArray(plain, p);
+      var sum = d12.lanewise(XOR, d35);
+      sum = sum.add(sum).lanewise(XOR, d145).lanewise(XOR, zero.blend(rest, sum.lt(zero)));
+      sum = sum.add(sum).lanewise(XOR, d13).lanewise(XOR, zero.blend(rest, sum.lt(zero)));
+      sum = sum.add(sum).lanewise(XOR, d24).lanewise(XOR, zero.blend(rest, sum.lt(zero)));
+      sum = sum.add(sum).lanewise(XOR, d35).lanewise(XOR, zero.blend(rest, sum.lt(zero)));
+      sum = sum.add(sum).lanewise(XOR, d23).lanewise(XOR, zero.blend(rest, sum.lt(zero)));
+      sum = sum.add(sum).lanewise(XOR, d24).lanewise(XOR, zero.blend(rest, sum.lt(zero)));
+      sum = sum.add(sum).lanewise(XOR, d012).lanewise(XOR, zero.blend(rest, sum.lt(zero)));
       sum.intoArray(weighted, p);
     }
   }
