@@ -94,8 +94,12 @@ final class JsonWriter {
   }
 
   private void quote(String value) {
-    out.append('"');
-    for (int i = 0; i < value.length(); i++) {
+    int plain = 0;
+    while (plain < value.length() && needsNoEscape(value.charAt(plain))) {
+      plain++;
+    }
+    out.append('"').append(value, 0, plain);
+    for (int i = plain; i < value.length(); i++) {
       char c = value.charAt(i);
       switch (c) {
         case '"' -> out.append("\\\"");
@@ -115,5 +119,9 @@ final class JsonWriter {
       }
     }
     out.append('"');
+  }
+
+  private static boolean needsNoEscape(char c) {
+    return c >= ' ' && c != '"' && c != '\\';
   }
 }

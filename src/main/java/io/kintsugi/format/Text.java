@@ -21,13 +21,13 @@ final class Text {
     if (text.length() != chars) {
       return false;
     }
+    // No branch for each digit: those of digests cannot be foreseen.
+    int others = 0;
     for (int i = 0; i < chars; i++) {
-      char c = text.charAt(i);
-      if (!(c >= '0' && c <= '9') && !(c >= 'a' && c <= 'f')) {
-        return false;
-      }
+      int c = text.charAt(i);
+      others |= ((c - '0') | ('9' - c)) & ((c - 'a') | ('f' - c));
     }
-    return true;
+    return others >= 0;
   }
 
   /// An id that other parts hand out: of a version, an upload.
@@ -37,7 +37,12 @@ final class Text {
 
   /// Whether the text survives UTF-8 and back: it has no half of a surrogate pair.
   static boolean isUnicode(String text) {
-    return StandardCharsets.UTF_8.newEncoder().canEncode(text);
+    for (int i = 0; i < text.length(); i++) {
+      if (Character.isSurrogate(text.charAt(i))) {
+        return StandardCharsets.UTF_8.newEncoder().canEncode(text);
+      }
+    }
+    return true;
   }
 
   static int utf8Bytes(String text) {
