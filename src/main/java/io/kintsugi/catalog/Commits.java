@@ -48,7 +48,10 @@ final class Commits {
   private final World world;
   private final ArrayDeque<Member> waiting = new ArrayDeque<>();
   private boolean scheduled;
-  private int lastBatch;
+
+  /// As many were in a batch lately.
+  private int expected;
+
   private World.@Nullable Timer lingering;
 
   Commits(Db db, Lane lane, World world) {
@@ -67,7 +70,7 @@ final class Commits {
 
   /// Lingers only if company is to be expected, so that a lone writer waits for nobody.
   private void schedule() {
-    if (waiting.size() >= Math.min(BATCH_MAX, lastBatch)) {
+    if (waiting.size() >= expected) {
       if (!scheduled) {
         scheduled = true;
         enter();
@@ -92,7 +95,8 @@ final class Commits {
             () -> {
               scheduled = false;
               var batch = nextBatch();
-              lastBatch = batch.size();
+              // One small batch does not say that the crowd has gone.
+              expected = Math.max(batch.size(), expected - Math.ceilDiv(expected, 8));
               return commitTogether(batch);
             })
         .onComplete(_ -> {

@@ -7,6 +7,7 @@ import io.kintsugi.contract.OriginContract.ShardRecord;
 import io.kintsugi.contract.OriginContract.WriteRecords;
 import io.kintsugi.kernel.Failure;
 import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.kernel.Linger;
 import io.kintsugi.kernel.World;
 import io.vertx.core.AsyncResult;
 import java.time.Duration;
@@ -15,7 +16,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /// Gathers the small shards of all writes under way, so that one question and one flush of an
 /// origin serve many. One question at a time is with each origin; what comes meanwhile goes into
@@ -25,7 +25,7 @@ final class Packer {
   private static final int QUESTION_RECORDS_MAX = 512;
 
   /// The longest that a question waits for company.
-  private static final long LINGER_NANOS_MAX = 8_000_000;
+  private static final long LINGER_NANOS_MAX = 12_000_000;
 
   private final World world;
   private final Places places;
@@ -61,9 +61,9 @@ final class Packer {
   private final class Lane {
     private final OriginRef origin;
     private final ArrayDeque<PackedShard> waiting = new ArrayDeque<>();
+    private final Linger linger = new Linger(world, this::ask);
     private boolean asking;
     private long lastNanos;
-    private World.@Nullable Timer lingering;
 
     Lane(OriginRef origin) {
       this.origin = origin;
@@ -74,26 +74,16 @@ final class Packer {
       advance();
     }
 
-    /// Waits for the greater part of those who write now, but no longer than half a flush: most of
-    /// them come when the commit of the last ones has ended, and a flush for a few of them would
-    /// only hold up the others. A lone write waits for nobody.
+    /// Waits for half of those who write now: one half is flushed while the other is committed. A
+    /// lone write waits for nobody, and few wait little, because their questions are soon answered.
     private void advance() {
       if (asking || waiting.isEmpty()) {
         return;
       }
-      if (4 * waiting.size() >= 3 * Math.min(expected, QUESTION_RECORDS_MAX)) {
-        if (lingering == null || lingering.cancel()) {
-          lingering = null;
-          ask();
-        }
-      } else if (lingering == null) {
-        lingering =
-            world.after(
-                Duration.ofNanos(Math.min(LINGER_NANOS_MAX, lastNanos / 2)),
-                () -> {
-                  lingering = null;
-                  ask();
-                });
+      if (2 * waiting.size() >= Math.min(expected, QUESTION_RECORDS_MAX)) {
+        linger.end();
+      } else {
+        linger.atMost(Duration.ofNanos(Math.min(LINGER_NANOS_MAX, 2 * lastNanos)));
       }
     }
 

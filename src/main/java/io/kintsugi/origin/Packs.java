@@ -16,6 +16,7 @@ import io.kintsugi.format.PackRecord;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.kernel.Failure;
 import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.kernel.Linger;
 import io.kintsugi.session.WriteSessions;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -40,6 +41,8 @@ final class Packs {
   private final PackWriter writer;
   private final PackHandles handles;
   private final RecordFiles files;
+  private final Linger linger;
+  private Company company = Company.NONE;
   private long heldBytes;
 
   Packs(Origin origin) {
@@ -48,6 +51,7 @@ final class Packs {
     writer = new PackWriter(origin, sessions, new PackFigures(origin.world(), origin.id()));
     handles = new PackHandles(origin::release);
     files = new RecordFiles(origin);
+    linger = new Linger(origin.world(), this::flush);
     origin.whenMoved(() -> {
       writer.moved();
       handles.moved();
@@ -84,10 +88,24 @@ final class Packs {
       outcomes.add(write(question.incarnation(), record));
     }
     // Only now, so that all of them can go together.
-    writer.proceed();
+    company = company.asked();
+    var patience = company.patience(outcomes.size(), bytes);
+    if (patience.isZero()) {
+      linger.end();
+    } else {
+      linger.atMost(patience);
+    }
     return Future.all(outcomes)
         .map(_ -> new RecordsWritten(outcomes.stream().map(Future::result).toList()))
-        .onComplete(_ -> heldBytes -= bytes);
+        .onComplete(_ -> {
+          heldBytes -= bytes;
+          company = company.answered();
+        });
+  }
+
+  private void flush() {
+    company = company.flushed();
+    writer.proceed();
   }
 
   private Future<RecordWritten> write(String incarnation, ShardRecord record) {
