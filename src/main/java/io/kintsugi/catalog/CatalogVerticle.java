@@ -295,7 +295,7 @@ public final class CatalogVerticle extends VerticleBase {
     desk.answer(CatalogHealContract.GET_QUEUE, new HealClaims(counts)::queue);
     var hinted = desk.in(Mode.HINTED);
     hinted.answer(CatalogHealContract.MOVE_SHARDS, new HealMoves(db.keyed())::move);
-    hinted.answer(CatalogHealContract.MEND_PACKED, new PackedMends(db)::mend);
+    hinted.answer(CatalogHealContract.MEND_MANY, new HealMends(db)::mend);
     guarded.answer(
         CatalogHealContract.SETTLE_HEAL, new HealSettlements(db.relaxed().keyed())::settle);
   }

@@ -24,9 +24,9 @@ final class OriginRows {
   private static final Set<String> STATES = Set.of("new", "ready", "removed");
   private static final String COLUMNS = "origin_id, kind, path, state, incarnation, created";
 
-  /// Live segments that could be read until now, and no more without this origin. What is known to be
-  /// damaged or was declared lost does not count; what is merely away does, for it may come back.
-  /// While no other is away and nothing waits to be mended there is none, and nobody counts.
+  /// Live segments that could be read until now, and no more without this origin. What is known to
+  /// be damaged or was declared lost does not count; what is merely away does, for it may come
+  /// back. While no other is away and nothing waits to be mended there is none, and nobody counts.
   private static final String LOST_WITH =
       """
       SELECT count(*) FROM (

@@ -28,8 +28,8 @@ public final class CatalogHealContract {
       new Call<>("catalog.call.move-shards.v1", MoveShards.class, ShardsMoved.class);
   public static final Call<SettleHeal, Done> SETTLE_HEAL =
       new Call<>("catalog.call.settle-heal.v1", SettleHeal.class, Done.class);
-  public static final Call<MendPacked, PackedMended> MEND_PACKED =
-      new Call<>("catalog.call.mend-packed.v1", MendPacked.class, PackedMended.class);
+  public static final Call<MendMany, ManyMended> MEND_MANY =
+      new Call<>("catalog.call.mend-many.v1", MendMany.class, ManyMended.class);
   public static final Call<HastenHeals, HealsHastened> HASTEN_HEALS =
       new Call<>("catalog.call.hasten-heals.v1", HastenHeals.class, HealsHastened.class);
   public static final Call<ListActive, ActiveHeals> LIST_ACTIVE =
@@ -256,10 +256,11 @@ public final class CatalogHealContract {
       long retryMillis,
       boolean verified) {}
 
-  /// For segments in packs: moves the rows and ends the claims as healed, all in one transaction.
-  /// Idempotent. Fails as [MoveShards] does where the session is at fault.
-  public record MendPacked(String sessionId, List<Mended> mended) {
-    public MendPacked {
+  /// Moves the rows of many segments and ends their claims as healed, all in one transaction. A
+  /// file takes the place of a file, and a record that of a record; other rows are left as they
+  /// are. Idempotent. Fails as [MoveShards] does where the session is at fault.
+  public record MendMany(String sessionId, List<Mended> mended) {
+    public MendMany {
       mended = List.copyOf(mended);
     }
   }
@@ -275,8 +276,8 @@ public final class CatalogHealContract {
   /// What came of it.
   ///
   /// @param taskIds whose claims have ended; the others are as they were
-  public record PackedMended(List<Long> taskIds) {
-    public PackedMended {
+  public record ManyMended(List<Long> taskIds) {
+    public ManyMended {
       taskIds = List.copyOf(taskIds);
     }
   }

@@ -15,9 +15,10 @@ record Bench(
     Turns turns,
     Portions portions,
     Absences absences,
-    Relocations relocations) {
+    Relocations relocations,
+    Endings endings) {
   /// For what cannot wait.
   Bench atOnce() {
-    return new Bench(world, session, keys, Turns.AT_ONCE, portions, absences, relocations);
+    return new Bench(world, session, keys, Turns.AT_ONCE, portions, absences, relocations, endings);
   }
 }

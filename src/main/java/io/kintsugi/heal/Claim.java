@@ -4,6 +4,7 @@ import io.kintsugi.contract.CatalogHealContract.HealResult;
 import io.kintsugi.contract.CatalogHealContract.HealTask;
 import io.kintsugi.contract.Evidence;
 import io.kintsugi.kernel.Pure;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// A task that this healer works on, under the session that claimed it.
@@ -52,6 +53,13 @@ record Claim(HealTask task, String owner) {
   static final String RELAY = "relay";
   static final String DRAIN = "drain";
   static final String REBALANCE = "rebalance";
+
+  private static final Set<String> DAMAGES = Set.of("scan", "read", "write", "replace");
+
+  /// It is there for damage that was met, and nobody waits for it.
+  boolean isPlain() {
+    return DAMAGES.contains(task.cause()) && !isEmergency() && !isOnDemand(task);
+  }
 
   boolean isEmergency() {
     return task.mode().equals(EMERGENCY);

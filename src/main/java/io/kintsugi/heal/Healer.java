@@ -52,8 +52,8 @@ final class Healer {
   /// Fewer small segments are no quicker together.
   private static final int BATCH_MIN = 4;
 
-  /// One reads and writes while the other commits.
-  private static final int BATCHES_MAX = 2;
+  /// Some read and write while others commit.
+  private static final int BATCHES_MAX = 4;
 
   private final World world;
   private final WriteSession session;
@@ -96,7 +96,9 @@ final class Healer {
     relocations = new Relocations(world, this::wake, () -> running.isEmpty() && !isStopped());
     absences = new Absences(world, this::wake, relocations::isRemoved);
     var portions = new Portions(Runtime.getRuntime().maxMemory());
-    bench = new Bench(world, session, keys, pacer.turns(), portions, absences, relocations);
+    var endings = new Endings(world, this::alone, this::proceed);
+    bench =
+        new Bench(world, session, keys, pacer.turns(), portions, absences, relocations, endings);
     lastCheck = world.clock().instant();
   }
 
@@ -326,7 +328,7 @@ final class Healer {
   }
 
   private int alone() {
-    return running.size() - grouped.size() - backlog.size();
+    return running.size() - grouped.size() - backlog.size() - bench.endings().held();
   }
 
   private void work() {
@@ -374,7 +376,7 @@ final class Healer {
 
   private void settle(Repair repair, End end) {
     settling
-        .settle(repair.claim(), end)
+        .settle(repair, end)
         .onSuccess(told -> {
           if (told) {
             settled(repair, end);

@@ -98,9 +98,7 @@ record Known(
 
   /// Whether it is damaged where it is to leave: there it is mended, if it can go nowhere yet.
   boolean isStranded(OriginState home) {
-    return isDamaged()
-        && home.marker().equals(OURS)
-        && home.flags().contains(OriginState.DRAINING);
+    return isDamaged() && home.marker().equals(OURS) && home.flags().contains(OriginState.DRAINING);
   }
 
   int index() {

@@ -10,6 +10,7 @@ import io.kintsugi.contract.CatalogHealContract.ShardsMoved;
 import io.kintsugi.contract.CatalogPackContract;
 import io.kintsugi.contract.CatalogPackContract.FindShards;
 import io.kintsugi.contract.Segment;
+import io.kintsugi.heal.Claim.End;
 import io.kintsugi.kernel.Failure;
 import io.kintsugi.kernel.FailureCode;
 import io.kintsugi.kernel.World;
@@ -18,6 +19,7 @@ import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -27,14 +29,56 @@ final class Moves {
   private static final int TRIES = 3;
   private static final Duration AGAIN = Duration.ofMillis(200);
 
+  private final Bench bench;
   private final World world;
   private final Claim claim;
   private final Segment segment;
+  private boolean ended;
 
-  Moves(World world, Claim claim) {
-    this.world = world;
+  Moves(Bench bench, Claim claim) {
+    this.bench = bench;
+    world = bench.world();
     this.claim = claim;
     segment = claim.task().segment();
+  }
+
+  /// Swaps the rows and ends the claim together with those of others, where that is all that is
+  /// left.
+  ///
+  /// @param alone how to go on otherwise, or if that fails
+  Future<End> swapAndEnd(
+      Shards shards, List<Move> moves, Results.Times times, Supplier<Future<End>> alone) {
+    boolean last = claim.isPlain() && RepairPlan.isWholeAfter(segment, shards.known(), moves);
+    if (!last || !bench.endings().isWorthwhile()) {
+      return alone.get();
+    }
+    var lost = moves.stream().map(move -> shards.get(move.location().index())).toList();
+    var result = Results.of(shards.kept(), lost, shards.kept().shards(), false, times);
+    var end = new End(End.HEALED, result, null, 0, false, lost.size() * segment.shardBytes());
+    return bench
+        .endings()
+        .record(claim, moves, result)
+        .compose(recorded -> {
+          ended = recorded;
+          return recorded ? Future.succeededFuture(end) : alone.get();
+        });
+  }
+
+  /// Whether the claim ended with a swap.
+  boolean hasEnded() {
+    return ended;
+  }
+
+  /// A conflict says that the claim is somebody else's now; any other failure stays one.
+  Future<End> refused(Throwable cause) {
+    var failure = Failure.from(cause);
+    if (!failure.is(FailureCode.CONFLICT)) {
+      return Future.failedFuture(failure);
+    }
+    if ("session".equals(failure.detail("what"))) {
+      bench.session().lost(claim.owner());
+    }
+    return Future.succeededFuture(End.of(End.LOST, failure.text()));
   }
 
   /// A move of unknown outcome is asked for again; it changes nothing twice.

@@ -3,10 +3,10 @@ package io.kintsugi.heal;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.contract.CatalogHealContract;
-import io.kintsugi.contract.CatalogHealContract.MendPacked;
+import io.kintsugi.contract.CatalogHealContract.ManyMended;
+import io.kintsugi.contract.CatalogHealContract.MendMany;
 import io.kintsugi.contract.CatalogHealContract.Mended;
 import io.kintsugi.contract.CatalogHealContract.Move;
-import io.kintsugi.contract.CatalogHealContract.PackedMended;
 import io.kintsugi.contract.OriginContract;
 import io.kintsugi.contract.OriginContract.Depth;
 import io.kintsugi.contract.OriginContract.ListOrigins;
@@ -271,7 +271,7 @@ final class PackedBatch {
       return Future.succeededFuture();
     }
     var session = owner;
-    return mend(new MendPacked(session, mended), MEND_TRIES)
+    return mend(new MendMany(session, mended), MEND_TRIES)
         .<Void>map(answer -> {
           CrashPoint.HEAL_MOVED.pass();
           for (long id : answer.taskIds()) {
@@ -290,17 +290,17 @@ final class PackedBatch {
   }
 
   /// Asked again when its outcome is unknown; it changes nothing twice.
-  private Future<PackedMended> mend(MendPacked question, int tries) {
+  private Future<ManyMended> mend(MendMany question, int tries) {
     return world
         .bus()
-        .ask(CatalogHealContract.MEND_PACKED, question)
+        .ask(CatalogHealContract.MEND_MANY, question)
         .recover(cause -> {
           var failure = Failure.from(cause);
           boolean again = failure.is(FailureCode.TIMEOUT) || failure.is(FailureCode.UNAVAILABLE);
           if (!again || tries == 1) {
             return Future.failedFuture(failure);
           }
-          var later = Promise.<PackedMended>promise();
+          var later = Promise.<ManyMended>promise();
           world.after(AGAIN, () -> mend(question, tries - 1).onComplete(later));
           return later.future();
         });

@@ -23,19 +23,14 @@ import org.jspecify.annotations.Nullable;
 /// and others were not. All the rest is for [Repair].
 @Pure
 final class PackedTask {
-  private static final Set<String> CAUSES = Set.of("scan", "read", "write", "replace");
-
   private PackedTask() {}
 
   /// Whether a claim is such a case, as far as its rows say.
   static boolean is(Claim claim) {
-    var task = claim.task();
-    var segment = task.segment();
+    var segment = claim.task().segment();
     var layout = segment.layout();
-    boolean plain =
-        CAUSES.contains(task.cause()) && !claim.isEmergency() && !Claim.isOnDemand(task);
     boolean small = layout.k() == 1 && segment.sizeBytes() <= Geometry.SMALL_SEGMENT_BYTES;
-    if (!plain || !small || segment.locations().size() != layout.shards()) {
+    if (!claim.isPlain() || !small || segment.locations().size() != layout.shards()) {
       return false;
     }
     var indexes = new HashSet<Integer>();

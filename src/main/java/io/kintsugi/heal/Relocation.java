@@ -54,7 +54,8 @@ sealed interface Relocation {
     var reported = claim.task().known().stream().map(Damage::attemptId).toList();
     boolean unread =
         shards.known().stream()
-            .anyMatch(shard -> !shard.isHealthy() && reported.contains(shard.location().attemptId()));
+            .anyMatch(
+                shard -> !shard.isHealthy() && reported.contains(shard.location().attemptId()));
     return unread ? new Stuck("a shard that was reported cannot be read now") : new Nothing();
   }
 }

@@ -34,7 +34,6 @@ final class Repair {
 
   private final Bench bench;
   private final World world;
-  private final WriteSession session;
   private final HealPolicy policy;
   private final Claim claim;
   private final Segment segment;
@@ -56,12 +55,11 @@ final class Repair {
   Repair(Bench shared, HealPolicy policy, Claim claim) {
     bench = claim.isEmergency() ? shared.atOnce() : shared;
     world = bench.world();
-    session = bench.session();
     this.policy = policy;
     this.claim = claim;
     segment = claim.task().segment();
     shards = new Shards(bench, segment);
-    moving = new Moves(world, claim);
+    moving = new Moves(bench, claim);
     doubles = new Doubles(bench, claim, shards, moving);
     readBack = new ReadBack(world, claim, shards);
     beginNanos = world.nanos();
@@ -96,6 +94,11 @@ final class Repair {
 
   boolean isBrokenOff() {
     return verdict != null;
+  }
+
+  /// Whether the queue knows of its end already.
+  boolean isRecorded() {
+    return moving.hasEnded();
   }
 
   private End trouble(Throwable cause) {
@@ -171,10 +174,13 @@ final class Repair {
         : trimmed(() -> done(reason));
   }
 
+  private Results.Times times() {
+    return new Results.Times(world.nanos() - beginNanos, rebuildNanos, readBack.nanos());
+  }
+
   private Future<End> done(@Nullable String reason) {
-    var times = new Results.Times(world.nanos() - beginNanos, rebuildNanos, readBack.nanos());
     var result =
-        Results.of(shards.kept(), repaired.values(), shards.present(), shards.allDeep(), times);
+        Results.of(shards.kept(), repaired.values(), shards.present(), shards.allDeep(), times());
     return Future.succeededFuture(
         new End(
             repaired.isEmpty() ? End.HEALTHY : End.HEALED,
@@ -299,16 +305,14 @@ final class Repair {
     pass = work;
     var emergency = Emergency.brake(world, policy, claim, work);
     return work.run()
+        .onComplete(_ -> bench.portions().giveBack(portion))
         .compose(outcome -> {
           emergency.cancel();
           pass = null;
           rebuildNanos += world.nanos() - began;
           return finish(sources, targets, outcome);
         })
-        .onComplete(_ -> {
-          bench.portions().giveBack(portion);
-          targets.forEach(target -> session.release(target.location().attemptId()));
-        });
+        .onComplete(_ -> targets.forEach(to -> bench.session().release(to.location().attemptId())));
   }
 
   private Future<End> finish(List<Integer> sources, List<Target> targets, Rebuild.Outcome outcome) {
@@ -359,6 +363,12 @@ final class Repair {
         good.stream()
             .map(target -> new Move(shards.replaced(target.index()), target.location()))
             .toList();
+    return repaired.isEmpty()
+        ? moving.swapAndEnd(shards, moves, times(), () -> swap(good, moves))
+        : swap(good, moves);
+  }
+
+  private Future<End> swap(List<Target> good, List<Move> moves) {
     return moving
         .swap(moves)
         .compose(moved -> {
@@ -372,18 +382,7 @@ final class Repair {
           }
           return moved.movedIndexes().size() == good.size() ? step() : notMoved();
         })
-        .recover(this::moveFailed);
-  }
-
-  private Future<End> moveFailed(Throwable cause) {
-    var failure = Failure.from(cause);
-    if (!failure.is(FailureCode.CONFLICT)) {
-      return Future.failedFuture(failure);
-    }
-    if ("session".equals(failure.detail("what"))) {
-      session.lost(claim.owner());
-    }
-    return Future.succeededFuture(End.of(End.LOST, failure.text()));
+        .recover(moving::refused);
   }
 
   /// The rows had changed: the segment has died, or somebody else was quicker.

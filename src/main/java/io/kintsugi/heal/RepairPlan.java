@@ -1,7 +1,9 @@
 package io.kintsugi.heal;
 
+import io.kintsugi.contract.CatalogHealContract.Move;
 import io.kintsugi.contract.Evidence;
 import io.kintsugi.contract.Layout;
+import io.kintsugi.contract.Segment;
 import io.kintsugi.kernel.Pure;
 import io.kintsugi.route.Rank;
 import java.util.ArrayList;
@@ -117,5 +119,29 @@ sealed interface RepairPlan {
 
   private static String count(int shards) {
     return shards + (shards == 1 ? " shard" : " shards");
+  }
+
+  /// Whether nothing is left to do or to note after these moves: each puts a file in the place of
+  /// one on the same origin, every other shard is sound and there once, and not all of them were
+  /// read, which would count as a verification of the segment.
+  static boolean isWholeAfter(Segment segment, Collection<Known> shards, List<Move> moves) {
+    var others =
+        shards.stream()
+            .filter(shard -> moves.stream().noneMatch(move -> isInPlace(move, shard)))
+            .toList();
+    return segment.locations().size() == shards.size()
+        && others.size() + moves.size() == shards.size()
+        && others.stream().allMatch(Known::isHealthy)
+        && !others.stream().allMatch(Known::deep);
+  }
+
+  private static boolean isInPlace(Move move, Known shard) {
+    var from = shard.location();
+    var to = move.location();
+    return from.index() == to.index()
+        && from.attemptId().equals(move.oldAttemptId())
+        && from.originId().equals(to.originId())
+        && from.packed() == null
+        && to.packed() == null;
   }
 }

@@ -31,7 +31,12 @@ final class Settling {
   }
 
   /// Whether the queue knows of the end. Never fails.
-  Future<Boolean> settle(Claim claim, End end) {
+  Future<Boolean> settle(Repair repair, End end) {
+    var claim = repair.claim();
+    if (repair.isRecorded()) {
+      HealNews.log(claim.task(), end);
+      return Future.succeededFuture(true);
+    }
     if (end.word().equals(End.LOST)) {
       LOG.atWarn()
           .addKeyValue("task", claim.task().taskId())

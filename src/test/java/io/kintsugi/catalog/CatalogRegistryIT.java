@@ -366,7 +366,8 @@ class CatalogRegistryIT {
   void noOriginIsReplacedForTheSakeOfARottenShard() {
     var segment = put("k");
     var at = segment.locations().get(1);
-    var damage = new Damage(segment.writeId(), 1, at.attemptId(), "o1", Evidence.CORRUPT, false, "rot");
+    var damage =
+        new Damage(segment.writeId(), 1, at.attemptId(), "o1", Evidence.CORRUPT, false, "rot");
     house.ask(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
     assertThat(house.refusal(SAVE_ORIGIN_ROW, replaced("o2")).detail("segments")).isEqualTo("1");
     assertThat(house.ask(SAVE_ORIGIN_ROW, replaced("o1")).state()).isEqualTo("new");

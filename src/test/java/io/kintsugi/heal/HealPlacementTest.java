@@ -295,7 +295,7 @@ class HealPlacementTest {
   @DisplayName("T16: a bad sector of a drained origin is mended there while no other is free")
   void whatCanNeitherLeaveNorBeReadIsMended() throws Exception {
     var stored = keep(new Layout(2, 2), SIZE);
-    near.origins.disk("disk-b").unreadable.add(stored.name(1));
+    near.origins.disk("disk-b").onBadSectors.add(stored.name(1));
     drain("disk-b");
     var end = heal(stored, "scan", "RoundRobin", HealFixture.damages(stored, Evidence.ABSENT, 1));
     assertThat(end.outcome()).as("%s", end.reason()).isEqualTo("healed");
@@ -306,7 +306,7 @@ class HealPlacementTest {
   @DisplayName("T16: a move that meets a bad sector backs off, and does not call it healthy")
   void aMoveDoesNotHammerABadSector() throws Exception {
     var stored = keep(new Layout(2, 2), SIZE);
-    near.origins.disk("disk-b").unreadable.add(stored.name(1));
+    near.origins.disk("disk-b").onBadSectors.add(stored.name(1));
     var damage = HealFixture.damages(stored, Evidence.UNREACHABLE, 1);
     var end = heal(stored, "rebalance", "RoundRobin", damage);
     assertThat(end.outcome()).isEqualTo("retry");

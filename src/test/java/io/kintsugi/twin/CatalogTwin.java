@@ -16,10 +16,10 @@ import io.kintsugi.contract.CatalogHealContract.HastenHeals;
 import io.kintsugi.contract.CatalogHealContract.HealRequest;
 import io.kintsugi.contract.CatalogHealContract.HealTask;
 import io.kintsugi.contract.CatalogHealContract.HealsHastened;
-import io.kintsugi.contract.CatalogHealContract.MendPacked;
+import io.kintsugi.contract.CatalogHealContract.ManyMended;
+import io.kintsugi.contract.CatalogHealContract.MendMany;
 import io.kintsugi.contract.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.CatalogHealContract.OpenRequest;
-import io.kintsugi.contract.CatalogHealContract.PackedMended;
 import io.kintsugi.contract.CatalogHealContract.Queue;
 import io.kintsugi.contract.CatalogHealContract.RemapPriorities;
 import io.kintsugi.contract.CatalogHealContract.RenewHeal;
@@ -127,7 +127,10 @@ public final class CatalogTwin {
   public volatile boolean givesMore;
 
   /// What was mended together.
-  public final LinkedBlockingQueue<MendPacked> mends = new LinkedBlockingQueue<>();
+  public final LinkedBlockingQueue<MendMany> mends = new LinkedBlockingQueue<>();
+
+  /// Nothing can be ended together.
+  public volatile boolean mendsFail;
 
   /// Every claim was lost to somebody else.
   public volatile boolean claimsLost;
@@ -392,7 +395,7 @@ public final class CatalogTwin {
           return Future.succeededFuture(new HealsHastened(0));
         });
     bus.answer(CatalogHealContract.MOVE_SHARDS, this::move);
-    bus.answer(CatalogHealContract.MEND_PACKED, this::mend);
+    bus.answer(CatalogHealContract.MEND_MANY, this::mend);
     bus.answer(
         CatalogHealContract.SETTLE_HEAL,
         q -> {
@@ -477,8 +480,11 @@ public final class CatalogTwin {
     return Future.succeededFuture(new ShardsMoved(moved));
   }
 
-  private Future<PackedMended> mend(MendPacked question) {
+  private Future<ManyMended> mend(MendMany question) {
     mends.add(question);
+    if (mendsFail) {
+      return Future.failedFuture(Failure.of(FailureCode.UNAVAILABLE, "as ordered"));
+    }
     if (closedSessions.contains(question.sessionId())) {
       return Future.failedFuture(sessionClosed());
     }
@@ -494,7 +500,7 @@ public final class CatalogTwin {
         ended.add(mended.taskId());
       }
     }
-    return Future.succeededFuture(new PackedMended(ended));
+    return Future.succeededFuture(new ManyMended(ended));
   }
 
   /// One compare-and-set on the row of a shard.

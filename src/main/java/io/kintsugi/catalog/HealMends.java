@@ -1,10 +1,10 @@
 package io.kintsugi.catalog;
 
-import io.kintsugi.contract.CatalogHealContract.MendPacked;
+import io.kintsugi.contract.CatalogHealContract.ManyMended;
+import io.kintsugi.contract.CatalogHealContract.MendMany;
 import io.kintsugi.contract.CatalogHealContract.Mended;
 import io.kintsugi.contract.CatalogHealContract.Move;
 import io.kintsugi.contract.CatalogHealContract.MoveShards;
-import io.kintsugi.contract.CatalogHealContract.PackedMended;
 import io.kintsugi.kernel.CrashPoint;
 import io.kintsugi.kernel.Json;
 import io.vertx.core.Future;
@@ -20,9 +20,9 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 
-/// Ends of many heals of segments in packs in one transaction: what [HealMoves] and
-/// [HealSettlements] do for one, a statement for all.
-final class PackedMends {
+/// Ends of many heals in one transaction: what [HealMoves] and [HealSettlements] do for one, a
+/// statement for all.
+final class HealMends {
   private static final int MAX = 1024;
 
   private static final String LOCK_SEGMENTS =
@@ -50,11 +50,12 @@ final class PackedMends {
         UPDATE location l
            SET attempt_id = w.attempt_id, origin_id = w.origin_id,
                origin_incarnation = w.incarnation, container = w.container,
-               at_offset = w.at_offset, length = w.length, state = 'landed'
+               at_offset = w.at_offset, length = coalesce(w.length, l.length),
+               state = 'landed'
           FROM wish w JOIN location b ON b.write_id = w.write_id AND b.shard_index = w.shard_index
                                      AND b.attempt_id = w.old_attempt
          WHERE l.write_id = w.write_id AND l.shard_index = w.shard_index
-           AND l.attempt_id = w.old_attempt
+           AND l.attempt_id = w.old_attempt AND (l.container IS NULL) = (w.container IS NULL)
         RETURNING l.write_id, l.shard_index, w.old_attempt, b.origin_id, b.origin_incarnation,
                   b.container, b.length
       ), left_behind AS (
@@ -93,11 +94,11 @@ final class PackedMends {
 
   private final Db db;
 
-  PackedMends(Db db) {
+  HealMends(Db db) {
     this.db = db;
   }
 
-  Future<PackedMended> mend(MendPacked question) {
+  Future<ManyMended> mend(MendMany question) {
     if (question.mended().size() > MAX) {
       throw Ids.invalid("at most " + MAX + " claims at once");
     }
@@ -105,8 +106,8 @@ final class PackedMends {
       for (var move : mended.moves()) {
         CommitDecision.requireSession(question.sessionId(), move.location().attemptId());
         CommitDecision.requirePlace(move.location());
-        if (move.oldAttemptId() == null || move.location().packed() == null) {
-          throw Ids.invalid("each move replaces an attempt by one that lies in a pack");
+        if (move.oldAttemptId() == null || !move.location().landed()) {
+          throw Ids.invalid("each move replaces an attempt by one that has landed");
         }
       }
     }
@@ -118,7 +119,7 @@ final class PackedMends {
         });
   }
 
-  private static Future<PackedMended> mend(SqlConnection tx, MendPacked question) {
+  private static Future<ManyMended> mend(SqlConnection tx, MendMany question) {
     var all = question.mended();
     var writeIds = all.stream().map(m -> Ids.uuid(m.writeId())).toArray(UUID[]::new);
     var sessions = Sessions.lock(tx, question.sessionId());
@@ -157,12 +158,12 @@ final class PackedMends {
           return apply(tx, question.sessionId(), sound)
               .map(done -> {
                 ended.addAll(done);
-                return new PackedMended(ended);
+                return new ManyMended(ended);
               });
         });
   }
 
-  private static void requireSession(MendPacked question, RowSet<Row> sessions) {
+  private static void requireSession(MendMany question, RowSet<Row> sessions) {
     if (sessions.size() == 0) {
       throw Sessions.gone(question.sessionId());
     }
@@ -229,7 +230,7 @@ final class PackedMends {
     for (var mended : all) {
       for (var move : mended.moves()) {
         var to = move.location();
-        var packed = Objects.requireNonNull(to.packed());
+        var packed = to.packed();
         grid.add(
             Ids.uuid(mended.writeId()),
             to.index(),
@@ -237,9 +238,9 @@ final class PackedMends {
             Ids.uuid(to.attemptId()),
             to.originId(),
             to.incarnation(),
-            packed.pack(),
-            packed.offset(),
-            packed.sizeBytes());
+            packed == null ? null : packed.pack(),
+            packed == null ? 0 : packed.offset(),
+            packed == null ? null : (Long) packed.sizeBytes());
       }
     }
     return grid;

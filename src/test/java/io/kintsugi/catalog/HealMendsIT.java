@@ -5,7 +5,7 @@ import static io.kintsugi.contract.CatalogContract.FIND_OBJECT;
 import static io.kintsugi.contract.CatalogContract.RENEW_SESSION;
 import static io.kintsugi.contract.CatalogHealContract.CLAIM_HEALS;
 import static io.kintsugi.contract.CatalogHealContract.GET_QUEUE;
-import static io.kintsugi.contract.CatalogHealContract.MEND_PACKED;
+import static io.kintsugi.contract.CatalogHealContract.MEND_MANY;
 import static io.kintsugi.contract.CatalogHealContract.REPORT_DAMAGE;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -16,7 +16,7 @@ import io.kintsugi.contract.CatalogHealContract.Damage;
 import io.kintsugi.contract.CatalogHealContract.GetQueue;
 import io.kintsugi.contract.CatalogHealContract.HealResult;
 import io.kintsugi.contract.CatalogHealContract.HealTask;
-import io.kintsugi.contract.CatalogHealContract.MendPacked;
+import io.kintsugi.contract.CatalogHealContract.MendMany;
 import io.kintsugi.contract.CatalogHealContract.Mended;
 import io.kintsugi.contract.CatalogHealContract.Move;
 import io.kintsugi.contract.CatalogHealContract.ReportDamage;
@@ -35,7 +35,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /// Many heals end in one transaction as each would have ended alone (A5, A7).
-class PackedMendsIT {
+class HealMendsIT {
   private static final HealResult RESULT =
       new HealResult(true, 1, 3, 5, "ReplicaRepair", List.of());
   private static final String DAMAGE_TYPES =
@@ -129,16 +129,37 @@ class PackedMendsIT {
   }
 
   @Test
+  void aFileTakesThePlaceOfAFileAndOfNothingElse() {
+    damaged("file", false);
+    damaged("record", true);
+    var record = segment("record");
+    var all = new ArrayList<Mended>();
+    for (var task : claim(2, 0)) {
+      var old = task.segment().locations().getFirst();
+      var to = new Location(0, house.id(session), old.originId(), old.incarnation(), true);
+      var moves = List.of(new Move(old.attemptId(), to));
+      all.add(new Mended(task.taskId(), task.attempt(), task.segment().writeId(), moves, RESULT));
+    }
+    var file = all.getFirst();
+    assertThat(house.ask(MEND_MANY, new MendMany(session, all)).taskIds())
+        .containsExactly(file.taskId());
+    var to = file.moves().getFirst().location();
+    assertThat(segment("file").locations().getFirst()).isEqualTo(to);
+    assertThat(house.sql("SELECT length FROM location WHERE attempt_id = '" + to.attemptId() + "'"))
+        .isEqualTo(segment("file").shardBytes());
+    assertThat(segment("record")).isEqualTo(record);
+  }
+
+  @Test
   void rowsAreMovedAndClaimsEndedTogetherAndOnlyOnce() {
     for (int i = 0; i < 5; i++) {
       damaged("k" + i, true);
     }
     var tasks = claim(1, 10);
-    var question = new MendPacked(session, tasks.stream().map(PackedMendsIT::mended).toList());
+    var question = new MendMany(session, tasks.stream().map(HealMendsIT::mended).toList());
     var ids = tasks.stream().map(HealTask::taskId).toList();
     for (int round = 0; round < 2; round++) {
-      assertThat(house.ask(MEND_PACKED, question).taskIds())
-          .containsExactlyInAnyOrderElementsOf(ids);
+      assertThat(house.ask(MEND_MANY, question).taskIds()).containsExactlyInAnyOrderElementsOf(ids);
     }
     for (int i = 0; i < 5; i++) {
       var to = question.mended().get(i).moves().getFirst().location();
@@ -171,7 +192,7 @@ class PackedMendsIT {
       damaged("k" + i, true);
     }
     var tasks = claim(1, 10);
-    var all = new ArrayList<>(tasks.stream().map(PackedMendsIT::mended).toList());
+    var all = new ArrayList<>(tasks.stream().map(HealMendsIT::mended).toList());
     house.sql(
         "UPDATE heal_task SET attempt = attempt + 1 WHERE task_id = " + tasks.get(0).taskId());
     var second = all.get(1);
@@ -181,7 +202,7 @@ class PackedMendsIT {
         new Mended(
             second.taskId(), second.attempt(), second.writeId(), List.of(elsewhere), RESULT));
     house.put(session, bucket, tasks.get(2).key());
-    assertThat(house.ask(MEND_PACKED, new MendPacked(session, all)).taskIds())
+    assertThat(house.ask(MEND_MANY, new MendMany(session, all)).taskIds())
         .containsExactly(tasks.get(3).taskId());
     for (int i = 0; i < 2; i++) {
       assertThat(segment(tasks.get(i).key())).isEqualTo(tasks.get(i).segment());
@@ -193,7 +214,7 @@ class PackedMendsIT {
     damaged("k", true);
     var task = claim(1, 10).getFirst();
     report(task.segment(), 2);
-    assertThat(house.ask(MEND_PACKED, new MendPacked(session, List.of(mended(task)))).taskIds())
+    assertThat(house.ask(MEND_MANY, new MendMany(session, List.of(mended(task)))).taskIds())
         .containsExactly(task.taskId());
     assertThat(house.ask(GET_QUEUE, new GetQueue()).due()).isEqualTo(1);
     assertThat(claim(1, 0).getFirst().known()).extracting(Damage::shardIndex).containsExactly(2);
@@ -249,12 +270,12 @@ class PackedMendsIT {
   void nothingIsMendedIntoAPackThatIsBeingCollected() {
     damaged("k", true);
     var task = claim(1, 10).getFirst();
-    var question = new MendPacked(session, List.of(mended(task)));
+    var question = new MendMany(session, List.of(mended(task)));
     house.sql(
         "INSERT INTO unreferenced (origin_id, name, state)"
             + " VALUES ('o0', 'packs/00000000000000ab-1', 'condemned')");
     try {
-      assertThat(house.refusal(MEND_PACKED, question).detail("what")).isEqualTo("session");
+      assertThat(house.refusal(MEND_MANY, question).detail("what")).isEqualTo("session");
     } finally {
       house.sql("DELETE FROM unreferenced");
     }
@@ -266,10 +287,10 @@ class PackedMendsIT {
   void whatIsBelowTheLowWaterOfItsSessionIsNotPointedTo() {
     damaged("k", true);
     var task = claim(1, 10).getFirst();
-    var question = new MendPacked(session, List.of(mended(task)));
+    var question = new MendMany(session, List.of(mended(task)));
     house.ask(RENEW_SESSION, new RenewSession(session, 1_000_000));
     try {
-      assertThat(house.refusal(MEND_PACKED, question).detail("what")).isEqualTo("session");
+      assertThat(house.refusal(MEND_MANY, question).detail("what")).isEqualTo("session");
     } finally {
       session = house.session();
     }
@@ -292,7 +313,7 @@ class PackedMendsIT {
     var old = task.segment().locations().getFirst().attemptId();
     var one =
         new Mended(task.taskId(), 1, task.segment().writeId(), List.of(new Move(old, to)), RESULT);
-    assertThat(house.refusal(MEND_PACKED, new MendPacked(other, List.of(one))).detail("what"))
+    assertThat(house.refusal(MEND_MANY, new MendMany(other, List.of(one))).detail("what"))
         .isEqualTo("session");
   }
 }
