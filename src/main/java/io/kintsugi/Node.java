@@ -76,12 +76,7 @@ final class Node {
       if (postgres != null) {
         postgres.keepAlive();
       }
-      node =
-          new Node(
-              config,
-              lock,
-              postgres,
-              Vertx.vertx(new VertxOptions().setPreferNativeTransport(true)));
+      node = new Node(config, lock, postgres, Vertx.vertx(vertxOptions()));
       node.deployAll(placement);
       // In the background, and not before it serves: the scalar kernel will do until then.
       Kernels.warmUp();
@@ -340,5 +335,12 @@ final class Node {
     if (lock != null) {
       lock.close();
     }
+  }
+
+  /// One event loop for each core: more of them would only wake one another.
+  private static VertxOptions vertxOptions() {
+    return new VertxOptions()
+        .setPreferNativeTransport(true)
+        .setEventLoopPoolSize(Math.max(2, Runtime.getRuntime().availableProcessors()));
   }
 }
