@@ -1,9 +1,10 @@
 package io.kintsugi.bench;
 
 import java.io.InputStream;
-import java.net.http.HttpRequest;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -64,12 +65,29 @@ public final class IngestFigures {
 
   private void run() throws Exception {
     node.s3().put("/bench", new byte[0]);
-    puts(2, SIZES[0], 16);
+    puts(2, SIZES[0], 48);
+    System.out.printf(
+        Locale.ROOT,
+        "of a core for each MB: MD5 %.2f ms, SHA-256 of its shards %.2f ms%n",
+        hashMillis("MD5"),
+        hashMillis("SHA-256") * 8 / 6);
     for (long size : SIZES) {
       for (int clients : CLIENTS) {
         compare(size, clients);
       }
     }
+  }
+
+  /// For each MB, at its best.
+  private double hashMillis(String algorithm) throws Exception {
+    var digest = MessageDigest.getInstance(algorithm);
+    long bestNanos = Long.MAX_VALUE;
+    for (int round = 0; round < 1000; round++) {
+      long began = System.nanoTime();
+      digest.update(piece);
+      bestNanos = Math.min(bestNanos, System.nanoTime() - began);
+    }
+    return bestNanos / 1e6 / (PIECE_BYTES / MB);
   }
 
   private void compare(long size, int clients) throws Exception {
@@ -113,17 +131,18 @@ public final class IngestFigures {
     return String.join(" ", text);
   }
 
-  /// Seconds; names come round again, so that the disk does not fill.
+  /// Seconds.
   private double puts(int clients, long size, int count) throws Exception {
+    var folder = "/bench/" + names++ + "/";
+    var bytes = ByteBuffer.allocateDirect(PIECE_BYTES).put(piece).flip();
     return each(
         clients,
         count,
-        number ->
-            node.s3()
-                .put(
-                    "/bench/" + size + "-" + names++ + "-" + number,
-                    HttpRequest.BodyPublishers.fromPublisher(
-                        HttpRequest.BodyPublishers.ofInputStream(() -> body(size)), size)));
+        number -> {
+          try (var connection = node.s3().connect()) {
+            connection.put(folder + number, bytes, size / PIECE_BYTES);
+          }
+        });
   }
 
   /// The same mebibyte again and again, each with another beginning.

@@ -25,6 +25,7 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.Vertx;
+import io.vertx.core.VertxOptions;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -53,10 +54,16 @@ public final class ObjectFigures {
   private static final int BODY_BYTES = 4 << 10;
   private static final long ROUND_NANOS = TimeUnit.SECONDS.toNanos(4);
   private static final int ROUNDS = 3;
+
+  /// After so many rounds the compiler no longer takes one of the cores.
+  private static final int WARM_UPS = 10;
+
   private static final int[] CLIENTS = {1, 32, 128};
   private static final String BUCKET = "bench";
 
-  private final Vertx vertx = Vertx.vertx();
+  private final Vertx vertx =
+      Vertx.vertx(
+          new VertxOptions().setEventLoopPoolSize(Runtime.getRuntime().availableProcessors()));
   private final Path data;
   private final String keyFile;
   private final PgServer postgres;
@@ -222,6 +229,10 @@ public final class ObjectFigures {
         Runtime.getRuntime().availableProcessors(),
         Files.getFileStore(data).type(),
         ORIGINS);
+    for (int round = 0; round < WARM_UPS; round++) {
+      puts(32, false);
+      puts(32, true);
+    }
     for (int clients : CLIENTS) {
       compare(clients, counts);
     }

@@ -2,6 +2,7 @@ package io.kintsugi.bench;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -13,6 +14,7 @@ import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.HexFormat;
+import java.util.Map;
 import java.util.function.IntFunction;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
@@ -105,6 +107,19 @@ final class S3Client {
   /// @param query with its names in order and nothing in it that must be escaped
   private HttpRequest.Builder signed(String method, String path, String query)
       throws GeneralSecurityException {
+    var request = HttpRequest.newBuilder(base.resolve(query.isEmpty() ? path : path + "?" + query));
+    headers(method, path, query).forEach(request::header);
+    return request;
+  }
+
+  /// A connection for one thread.
+  S3Connection connect() throws IOException {
+    return new S3Connection(this, base);
+  }
+
+  /// What a request needs besides its host.
+  Map<String, String> headers(String method, String path, String query)
+      throws GeneralSecurityException {
     var stamp = STAMP.format(Instant.now());
     var day = stamp.substring(0, 8);
     var names = "host;x-amz-content-sha256;x-amz-date";
@@ -120,13 +135,14 @@ final class S3Client {
       key = mac(key, step);
     }
     var signature = HexFormat.of().formatHex(mac(key, text));
-    return HttpRequest.newBuilder(base.resolve(query.isEmpty() ? path : path + "?" + query))
-        .header("x-amz-content-sha256", "UNSIGNED-PAYLOAD")
-        .header("x-amz-date", stamp)
-        .header(
-            "authorization",
-            "AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%s"
-                .formatted(accessKey, scope, names, signature));
+    return Map.of(
+        "x-amz-content-sha256",
+        "UNSIGNED-PAYLOAD",
+        "x-amz-date",
+        stamp,
+        "authorization",
+        "AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%s"
+            .formatted(accessKey, scope, names, signature));
   }
 
   private static byte[] mac(byte[] key, String text) throws GeneralSecurityException {

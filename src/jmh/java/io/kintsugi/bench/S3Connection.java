@@ -1,0 +1,93 @@
+package io.kintsugi.bench;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import java.io.EOFException;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.StandardSocketOptions;
+import java.net.URI;
+import java.nio.ByteBuffer;
+import java.nio.channels.SocketChannel;
+import java.security.GeneralSecurityException;
+import java.util.regex.Pattern;
+
+/// One blocking connection that puts and gets, for benchmarks in which the clients share the cores
+/// with the node: the JDK's HTTP client takes so much of them that it is what would be measured.
+final class S3Connection implements AutoCloseable {
+  private static final Pattern LENGTH = Pattern.compile("(?i)\r\ncontent-length: (\\d+)");
+  private static final String HEAD_END = "\r\n\r\n";
+
+  private final S3Client signer;
+  private final URI base;
+  private final SocketChannel channel;
+  private final ByteBuffer incoming = ByteBuffer.allocate(64 << 10);
+
+  S3Connection(S3Client signer, URI base) throws IOException {
+    this.signer = signer;
+    this.base = base;
+    channel = SocketChannel.open(new InetSocketAddress(base.getHost(), base.getPort()));
+    channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
+  }
+
+  /// Puts an object that is one piece so many times, at least once.
+  void put(String path, ByteBuffer piece, long times) throws IOException, GeneralSecurityException {
+    send(head("PUT", path, piece.remaining() * times), piece.duplicate());
+    for (long sent = 1; sent < times; sent++) {
+      send(piece.duplicate());
+    }
+    answer(path);
+  }
+
+  /// Reads an object to its end; its length in bytes.
+  long get(String path) throws IOException, GeneralSecurityException {
+    send(head("GET", path, 0));
+    return answer(path);
+  }
+
+  private ByteBuffer head(String method, String path, long sizeBytes)
+      throws GeneralSecurityException {
+    var head = new StringBuilder(method + " " + path + " HTTP/1.1\r\nhost: " + base.getAuthority());
+    signer
+        .headers(method, path, "")
+        .forEach((name, value) -> head.append("\r\n" + name + ": " + value));
+    head.append("\r\ncontent-length: " + sizeBytes + HEAD_END);
+    return ByteBuffer.wrap(head.toString().getBytes(ISO_8859_1));
+  }
+
+  private void send(ByteBuffer... pieces) throws IOException {
+    while (pieces[pieces.length - 1].hasRemaining()) {
+      channel.write(pieces);
+    }
+  }
+
+  private long answer(String path) throws IOException {
+    var text = "";
+    while (!text.contains(HEAD_END)) {
+      text += new String(incoming.array(), 0, receive(), ISO_8859_1);
+    }
+    var length = LENGTH.matcher(text);
+    if (!text.startsWith("HTTP/1.1 200") || !length.find()) {
+      throw new IOException(path + ": " + text);
+    }
+    long sizeBytes = Long.parseLong(length.group(1));
+    long received = text.length() - text.indexOf(HEAD_END) - HEAD_END.length();
+    while (received < sizeBytes) {
+      received += receive();
+    }
+    return received;
+  }
+
+  private int receive() throws IOException {
+    int read = channel.read(incoming.clear());
+    if (read < 0) {
+      throw new EOFException("the node hung up");
+    }
+    return read;
+  }
+
+  @Override
+  public void close() throws IOException {
+    channel.close();
+  }
+}

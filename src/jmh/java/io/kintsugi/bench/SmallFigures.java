@@ -1,0 +1,145 @@
+package io.kintsugi.bench;
+
+import io.vertx.core.json.JsonObject;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.Locale;
+import java.util.Random;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/// Objects of 4 KiB from 32 clients through S3: a node with packs against one with a file for each
+/// copy, in the same run, turn by turn.
+public final class SmallFigures {
+  private static final int CLIENTS = 32;
+  private static final int BODY_BYTES = 4 << 10;
+  private static final int TURNS = 5;
+  private static final int TURN_OBJECTS = 8_000;
+
+  /// After so many the compiler of a node has little left to do.
+  private static final int WARM_UP_OBJECTS = 60_000;
+
+  /// Origins tell of their flushes once a second.
+  private static final long TOLD_MILLIS = 1_500;
+
+  private SmallFigures() {}
+
+  /// One operation on the object of that number.
+  private interface Operation {
+    void run(S3Connection connection, int number) throws Exception;
+  }
+
+  /// @param cpuMicros of the whole machine for each, the clients too
+  private record Round(double rate, double cpuMicros) {
+    @Override
+    public String toString() {
+      return String.format(Locale.ROOT, "%5.0f op/s, %4.0f us of CPU each", rate, cpuMicros);
+    }
+  }
+
+  /// @param arguments a folder on the disk that is to be used; else the temporary one
+  public static void main(String[] arguments) throws Exception {
+    var parent =
+        Path.of(arguments.length > 0 ? arguments[0] : System.getProperty("java.io.tmpdir"));
+    var root = Files.createTempDirectory(parent, "kintsugi-bench");
+    System.out.println(
+        "durability: three copies; a PUT is answered after they are flushed and PostgreSQL has"
+            + " committed (fsync, synchronous_commit, full_page_writes on)");
+    try (var packs = start(root, true);
+        var files = start(root, false)) {
+      compare(packs, files);
+    } finally {
+      BenchNode.remove(root);
+    }
+  }
+
+  private static BenchNode start(Path root, boolean packs) throws Exception {
+    var placement = new JsonObject(Files.readString(Path.of("verticles.json")));
+    placement
+        .getJsonObject("verticles")
+        .getJsonObject("object")
+        .put("config", JsonObject.of("packs", packs));
+    var data = Files.createDirectory(root.resolve(packs ? "packs" : "files"));
+    var file = Files.writeString(data.resolve("verticles.json"), placement.encode());
+    return BenchNode.start(data, "--verticles", file.toString());
+  }
+
+  private static void compare(BenchNode packs, BenchNode files) throws Exception {
+    for (var node : new BenchNode[] {packs, files}) {
+      node.s3().put("/bench", new byte[0]);
+      puts(node, "warm", WARM_UP_OBJECTS);
+    }
+    var ratios = new double[TURNS];
+    for (int turn = 0; turn < TURNS; turn++) {
+      var apart = puts(files, "turn-" + turn, TURN_OBJECTS);
+      double before = flushes(packs);
+      var together = puts(packs, "turn-" + turn, TURN_OBJECTS);
+      ratios[turn] = together.rate() / apart.rate();
+      System.out.printf(
+          Locale.ROOT,
+          "PUT files %s  packs %s, %.3f flushes  ratio %.2f%n",
+          apart,
+          together,
+          (flushes(packs) - before) / TURN_OBJECTS,
+          ratios[turn]);
+    }
+    Arrays.sort(ratios);
+    System.out.printf(Locale.ROOT, "median ratio %.2f%n", ratios[TURNS / 2]);
+    round(packs, WARM_UP_OBJECTS, SmallFigures::get);
+    System.out.println("GET packs " + round(packs, TURN_OBJECTS, SmallFigures::get));
+  }
+
+  private static void get(S3Connection connection, int number) throws Exception {
+    if (connection.get("/bench/warm/" + number) != BODY_BYTES) {
+      throw new IllegalStateException("object " + number + " has another length");
+    }
+  }
+
+  private static Round puts(BenchNode node, String folder, int objects) throws Exception {
+    var body = ByteBuffer.allocate(BODY_BYTES);
+    new Random(7).nextBytes(body.array());
+    return round(
+        node,
+        objects,
+        (connection, number) -> connection.put("/bench/" + folder + "/" + number, body, 1));
+  }
+
+  private static Round round(BenchNode node, int objects, Operation operation) throws Exception {
+    var next = new AtomicInteger();
+    Callable<Void> client =
+        () -> {
+          try (var connection = node.s3().connect()) {
+            for (int number = next.getAndIncrement();
+                number < objects;
+                number = next.getAndIncrement()) {
+              operation.run(connection, number);
+            }
+          }
+          return null;
+        };
+    long began = System.nanoTime();
+    long busy = Machine.busyMicros();
+    try (var threads = Executors.newFixedThreadPool(CLIENTS)) {
+      for (var work : threads.invokeAll(Collections.nCopies(CLIENTS, client))) {
+        work.get();
+      }
+    }
+    return new Round(
+        objects * 1e9 / (System.nanoTime() - began),
+        (Machine.busyMicros() - busy) / (double) objects);
+  }
+
+  private static double flushes(BenchNode node) throws Exception {
+    TimeUnit.MILLISECONDS.sleep(TOLD_MILLIS);
+    return node.metrics()
+        .lines()
+        .filter(line -> !line.startsWith("#") && line.contains("flushes"))
+        .mapToDouble(line -> Double.parseDouble(line.substring(line.lastIndexOf(' ') + 1)))
+        .sum();
+  }
+}
