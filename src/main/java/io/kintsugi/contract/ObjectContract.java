@@ -154,7 +154,8 @@ public final class ObjectContract {
       String bucket,
       String key,
       @Nullable ObjectInfo info,
-      Condition condition, @Nullable String requestId) {}
+      Condition condition,
+      @Nullable String requestId) {}
 
   /// Likewise a part. A range that is not wholly within the source fails with INVALID_RANGE.
   public record CopyPart(
@@ -167,7 +168,8 @@ public final class ObjectContract {
       String bucket,
       String key,
       String uploadId,
-      int number, @Nullable String requestId) {}
+      int number,
+      @Nullable String requestId) {}
 
   /// How the data path of one verticle instance is doing, once a second while anybody wants
   /// something of it.

@@ -1,11 +1,9 @@
 package io.kintsugi.object;
 
-import io.kintsugi.contract.ObjectContract;
-import java.util.HashSet;
-import java.util.Set;
 import io.kintsugi.contract.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.CatalogContract.Wanted;
 import io.kintsugi.contract.Condition;
+import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.CopyObject;
 import io.kintsugi.contract.ObjectContract.CopyPart;
 import io.kintsugi.contract.ObjectContract.PartStored;
@@ -17,7 +15,9 @@ import io.kintsugi.session.WriteSession;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Copies objects: reads them verified like anybody else, and writes them anew.
@@ -40,13 +40,16 @@ final class Copies {
     this.jobs = jobs;
     this.writes = writes;
     this.commits = commits;
-    shop.world().bus().listen(ObjectContract.COPY_FORSAKEN, forsaken -> awaited.remove(forsaken.requestId()));
+    shop.world()
+        .bus()
+        .listen(ObjectContract.COPY_FORSAKEN, forsaken -> awaited.remove(forsaken.requestId()));
   }
 
   Future<Stored> copyObject(CopyObject copy) {
-    var stored = isOfItself(copy)
-        ? describeAnew(copy, TRIES_MAX)
-        : source(copy).compose(entry -> copyObject(copy, entry, copy.condition()));
+    var stored =
+        isOfItself(copy)
+            ? describeAnew(copy, TRIES_MAX)
+            : source(copy).compose(entry -> copyObject(copy, entry, copy.condition()));
     return awaiting(copy.requestId(), stored);
   }
 
@@ -93,7 +96,8 @@ final class Copies {
         .compose(job -> copyObject(job, entry, condition, copy.requestId()));
   }
 
-  private Future<Stored> copyObject(WriteJob job, ObjectEntry entry, Condition condition, @Nullable String requestId) {
+  private Future<Stored> copyObject(
+      WriteJob job, ObjectEntry entry, Condition condition, @Nullable String requestId) {
     var whole = new Ranges.Satisfiable(0, entry.info().sizeBytes());
     return writes.write(
         job,
@@ -110,16 +114,17 @@ final class Copies {
   }
 
   Future<PartStored> copyPart(CopyPart copy) {
-    var stored = gets.find(
-            copy.sourceBucket(),
-            copy.sourceKey(),
-            copy.sourceVersionId(),
-            new Wanted(copy.first(), copy.last(), null))
-        .compose(entry -> require(entry, copy.sourceCondition()))
-        .compose(entry -> requireWithin(entry, copy.last()))
-        .compose(entry ->
-            Gets.range(entry, copy.first(), copy.last(), null)
-                .compose(range -> copyPart(copy, entry, range)));
+    var stored =
+        gets.find(
+                copy.sourceBucket(),
+                copy.sourceKey(),
+                copy.sourceVersionId(),
+                new Wanted(copy.first(), copy.last(), null))
+            .compose(entry -> require(entry, copy.sourceCondition()))
+            .compose(entry -> requireWithin(entry, copy.last()))
+            .compose(entry ->
+                Gets.range(entry, copy.first(), copy.last(), null)
+                    .compose(range -> copyPart(copy, entry, range)));
     return awaiting(copy.requestId(), stored);
   }
 
@@ -198,8 +203,8 @@ final class Copies {
           .next()
           .onSuccess(pieces -> {
             if (!isAwaited()) {
- fed.fail(Commits.forsaken());
- } else if (pieces.isEmpty()) {
+              fed.fail(Commits.forsaken());
+            } else if (pieces.isEmpty()) {
               CrashPoint.COPY_READ.pass();
               fed.complete();
             } else {

@@ -73,7 +73,8 @@ sealed interface Ranges {
     long found = pieces.stream().mapToLong(Piece::lengthBytes).sum();
     if (found != lengthBytes) {
       // A read that ends early would pass for a whole one.
-      throw new IllegalArgumentException("the segments hold %d of %d bytes from %d".formatted(found, lengthBytes, offset));
+      throw new IllegalArgumentException(
+          "the segments hold %d of %d bytes from %d".formatted(found, lengthBytes, offset));
     }
     return pieces;
   }

@@ -1,10 +1,10 @@
 package io.kintsugi.s3;
 
-import io.kintsugi.kernel.Call;
 import io.kintsugi.contract.CatalogContract;
 import io.kintsugi.contract.Condition;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectInfo;
+import io.kintsugi.kernel.Call;
 import io.kintsugi.kernel.Failure;
 import io.kintsugi.kernel.FailureCode;
 import io.kintsugi.kernel.World;
@@ -62,16 +62,19 @@ final class CopyHandlers {
       Condition condition,
       @Nullable ObjectInfo info) {
     var source = copy.source();
-    return askWhileAwaited(requested.exchange(), ObjectContract.COPY_OBJECT,
-            new ObjectContract.CopyObject(
-                source.bucket(),
-                source.key(),
-                source.versionId(),
-                condition,
-                copy.bucket(),
-                copy.key(),
-                info,
-                Preconditions.ofTarget(requested.head()), requested.exchange().id()));
+    return askWhileAwaited(
+        requested.exchange(),
+        ObjectContract.COPY_OBJECT,
+        new ObjectContract.CopyObject(
+            source.bucket(),
+            source.key(),
+            source.versionId(),
+            condition,
+            copy.bucket(),
+            copy.key(),
+            info,
+            Preconditions.ofTarget(requested.head()),
+            requested.exchange().id()));
   }
 
   Future<Void> part(Requested requested, Operation.UploadPartCopy copy) {
@@ -83,18 +86,21 @@ final class CopyHandlers {
     var answer =
         sourceCondition(head, source)
             .compose(condition ->
-                askWhileAwaited(requested.exchange(), ObjectContract.COPY_PART,
-                        new ObjectContract.CopyPart(
-                            source.bucket(),
-                            source.key(),
-                            source.versionId(),
-                            condition,
-                            range == null ? null : range.first(),
-                            range == null ? null : range.last(),
-                            copy.bucket(),
-                            copy.key(),
-                            copy.uploadId(),
-                            copy.number(), requested.exchange().id())))
+                askWhileAwaited(
+                    requested.exchange(),
+                    ObjectContract.COPY_PART,
+                    new ObjectContract.CopyPart(
+                        source.bucket(),
+                        source.key(),
+                        source.versionId(),
+                        condition,
+                        range == null ? null : range.first(),
+                        range == null ? null : range.last(),
+                        copy.bucket(),
+                        copy.key(),
+                        copy.uploadId(),
+                        copy.number(),
+                        requested.exchange().id())))
             .map(stored -> {
               requested.exchange().announce(SOURCE_VERSION_ID, stored.sourcePublicId());
               return Xml.document("CopyPartResult")
@@ -106,9 +112,16 @@ final class CopyHandlers {
   }
 
   /// A client that gave up may write the key anew: the copy must not come to stand behind that.
-  private <Q extends Record, A extends Record> Future<A> askWhileAwaited(Exchange exchange, Call<Q, A> call, Q question) {
+  private <Q extends Record, A extends Record> Future<A> askWhileAwaited(
+      Exchange exchange, Call<Q, A> call, Q question) {
     var answer = world.bus().ask(call, question);
-    exchange.onGivenUp(answer, () -> world.bus().publish(ObjectContract.COPY_FORSAKEN, new ObjectContract.CopyForsaken(exchange.id())));
+    exchange.onGivenUp(
+        answer,
+        () ->
+            world
+                .bus()
+                .publish(
+                    ObjectContract.COPY_FORSAKEN, new ObjectContract.CopyForsaken(exchange.id())));
     return answer;
   }
 

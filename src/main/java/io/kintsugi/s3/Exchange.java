@@ -1,11 +1,11 @@
 package io.kintsugi.s3;
 
-import io.kintsugi.kernel.FailureCode;
-import io.vertx.core.Future;
 import io.kintsugi.kernel.Failure;
+import io.kintsugi.kernel.FailureCode;
 import io.kintsugi.kernel.Trace;
 import io.kintsugi.kernel.World;
 import io.kintsugi.web.Tally;
+import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;

@@ -162,12 +162,17 @@ final class TreeCopies {
           if (range != null) {
             range.requireWithin(reading.info().sizeBytes());
           }
-          return piped(bytes, sink -> {
-            var copied = store.apply(reading, sink);
-            var forsaken = new ObjectContract.PutForsaken(sink.offer());
-            requested.exchange().onGivenUp(copied, () -> world.bus().publish(ObjectContract.PUT_FORSAKEN, forsaken));
-            return copied;
-          });
+          return piped(
+              bytes,
+              sink -> {
+                var copied = store.apply(reading, sink);
+                var forsaken = new ObjectContract.PutForsaken(sink.offer());
+                requested
+                    .exchange()
+                    .onGivenUp(
+                        copied, () -> world.bus().publish(ObjectContract.PUT_FORSAKEN, forsaken));
+                return copied;
+              });
         })
         .onFailure(cause -> bytes.cancel(Failure.from(cause)));
   }

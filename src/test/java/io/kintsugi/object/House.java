@@ -296,7 +296,15 @@ final class House extends VerticleBase {
       String from, String to, @Nullable Condition source, @Nullable ObjectInfo info) {
     var question =
         new CopyObject(
-            FakeCatalog.BUCKET, from, null, source, FakeCatalog.BUCKET, to, info, Condition.NONE, to);
+            FakeCatalog.BUCKET,
+            from,
+            null,
+            source,
+            FakeCatalog.BUCKET,
+            to,
+            info,
+            Condition.NONE,
+            to);
     return world().bus().ask(ObjectContract.COPY_OBJECT, question);
   }
 
@@ -312,7 +320,8 @@ final class House extends VerticleBase {
             FakeCatalog.BUCKET,
             "whole",
             FakeCatalog.UPLOAD,
-            1, "whole");
+            1,
+            "whole");
     return world().bus().ask(ObjectContract.COPY_PART, question);
   }
 

@@ -1,13 +1,12 @@
 package io.kintsugi.object;
 
-import io.kintsugi.contract.ObjectContract;
-import org.junit.jupiter.params.provider.ValueSource;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.Condition;
 import io.kintsugi.contract.Layout;
 import io.kintsugi.contract.Location;
+import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectInfo;
 import io.kintsugi.kernel.FailureCode;
 import io.kintsugi.object.FakeOrigin.Fault;
@@ -19,6 +18,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Writing while bodies, origins or the catalog fail (F2).
 class ObjectWriteFaultsTest extends InHouse {
@@ -159,11 +159,16 @@ class ObjectWriteFaultsTest extends InHouse {
   @DisplayName("F6: a copy that its client gave up does not come back over newer bytes")
   void aCopyThatNobodyWaitsForIsNotCommitted(boolean part) {
     house.put("from", House.random(1, 1000));
-    var failure = house.failing(() -> {
-      Future<?> copy = part ? house.copyingPart("from", 0, 9) : house.copying("from", "whole", null, null);
-      house.world().bus().publish(ObjectContract.COPY_FORSAKEN, new ObjectContract.CopyForsaken("whole"));
-      return copy;
-    });
+    var failure =
+        house.failing(() -> {
+          Future<?> copy =
+              part ? house.copyingPart("from", 0, 9) : house.copying("from", "whole", null, null);
+          house
+              .world()
+              .bus()
+              .publish(ObjectContract.COPY_FORSAKEN, new ObjectContract.CopyForsaken("whole"));
+          return copy;
+        });
     assertThat(failure.code()).isEqualTo(FailureCode.CANCELLED);
     assertThat(house.catalog.commits).hasSize(1);
   }

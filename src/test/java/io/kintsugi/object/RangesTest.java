@@ -1,7 +1,7 @@
 package io.kintsugi.object;
 
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.kintsugi.contract.Layout;
@@ -61,7 +61,8 @@ class RangesTest {
             piece -> piece.segment().ordinal(), Ranges.Piece::offset, Ranges.Piece::lengthBytes)
         .containsExactly(tuple(3, 0L, 1L));
     assertThat(Ranges.pieces(segments, 0, 0)).isEmpty();
-    assertThatThrownBy(() -> Ranges.pieces(segments, 8, 1000)).hasMessageContaining("of 1000 bytes");
+    assertThatThrownBy(() -> Ranges.pieces(segments, 8, 1000))
+        .hasMessageContaining("of 1000 bytes");
   }
 
   @Test

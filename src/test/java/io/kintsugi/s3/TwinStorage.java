@@ -9,7 +9,6 @@ import io.kintsugi.contract.Done;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectInfo;
 import io.kintsugi.contract.UploadContract;
-import io.kintsugi.kernel.BlobOffer;
 import io.kintsugi.kernel.BlobSink;
 import io.kintsugi.kernel.BlobSource;
 import io.kintsugi.kernel.Blobs;
@@ -110,7 +109,11 @@ final class TwinStorage extends VerticleBase {
                 broken.add("answer " + key);
               }
             });
-    world().bus().listen(ObjectContract.COPY_FORSAKEN, forsaken -> broken.add("answer " + endless.get(forsaken.requestId())));
+    world()
+        .bus()
+        .listen(
+            ObjectContract.COPY_FORSAKEN,
+            forsaken -> broken.add("answer " + endless.get(forsaken.requestId())));
     world().bus().answer(ObjectContract.PUT_PART, this::putPart);
     world().bus().answer(ObjectContract.GET_OBJECT, this::get);
     return world().bus().registered();
