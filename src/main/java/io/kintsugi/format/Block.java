@@ -42,11 +42,45 @@ public final class Block {
       long blockNumber,
       int payloadBytes) {
     var head = ByteBuffer.wrap(buffer, offset, Striping.HEAD_BYTES);
+    putFields(head, writeId, index, k, m, blockNumber, payloadBytes);
+    head.putInt(offset, checksum(buffer, offset, payloadBytes));
+  }
+
+  /// Writes the head at the beginning of a block whose payload is still being made.
+  ///
+  /// @return the checksum so far: it is to be given the payload, and then to [#seal]
+  public static CRC32C begin(byte[] block, ShardHeader header, int blockNumber) {
+    int payloadBytes = header.striping().cellBytes(blockNumber);
+    putFields(
+        ByteBuffer.wrap(block),
+        header.writeId(),
+        header.index(),
+        header.k(),
+        header.m(),
+        blockNumber,
+        payloadBytes);
+    var sum = new CRC32C();
+    sum.update(block, MAGIC_AT, Striping.HEAD_BYTES - MAGIC_AT);
+    return sum;
+  }
+
+  /// Ends what [#begin] began.
+  public static void seal(byte[] block, CRC32C sum) {
+    ByteBuffer.wrap(block).putInt((int) sum.getValue());
+  }
+
+  private static void putFields(
+      ByteBuffer head,
+      WriteId writeId,
+      int index,
+      int k,
+      int m,
+      long blockNumber,
+      int payloadBytes) {
     head.putInt(0).putInt(MAGIC).putLong(blockNumber);
     head.putLong(writeId.session()).putLong(writeId.counter());
     head.put((byte) index).put((byte) k).put((byte) m).put((byte) 0).putInt(payloadBytes);
     head.putLong(0).putLong(0).putLong(0);
-    head.putInt(offset, checksum(buffer, offset, payloadBytes));
   }
 
   /// Judges a block of `length` bytes at an offset against what must lie there.

@@ -11,12 +11,17 @@ import io.kintsugi.format.Striping;
 import io.kintsugi.kernel.Bytes;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /// Turns the stripes of one segment into finished blocks, and sums them up. Runs on any thread, one
 /// stripe at a time, in order.
 final class StripeEncoder {
+  /// So much of each cell is coded, and summed while it is still in the cache of its core.
+  private static final int TILE_BYTES = 16 * 1024;
+
   private final ManifestDraft draft;
   private final Codec codec;
   private final List<ShardHeader> headers = new ArrayList<>();
@@ -44,20 +49,20 @@ final class StripeEncoder {
   /// Fills the parity cells and all heads.
   Stripe encode(Stripe stripe) {
     var blocks = stripe.blocks();
-    int cellBytes = stripe.cellBytes();
-    if (codec.m() > 0) {
-      codec.encode(blocks, Striping.HEAD_BYTES, cellBytes);
+    var sums = new CRC32C[blocks.length];
+    Arrays.setAll(sums, index -> Block.begin(blocks[index], header(index), stripe.number()));
+    int end = Striping.HEAD_BYTES + stripe.cellBytes();
+    for (int from = Striping.HEAD_BYTES; from < end; from += TILE_BYTES) {
+      int length = Math.min(TILE_BYTES, end - from);
+      if (codec.m() > 0) {
+        codec.encode(blocks, from, length);
+      }
+      for (int index = 0; index < blocks.length; index++) {
+        sums[index].update(blocks[index], from, length);
+      }
     }
     for (int index = 0; index < blocks.length; index++) {
-      Block.encodeHead(
-          blocks[index],
-          0,
-          draft.writeId(),
-          index,
-          codec.k(),
-          codec.m(),
-          stripe.number(),
-          cellBytes);
+      Block.seal(blocks[index], sums[index]);
       digests.get(index).update(blocks[index], 0, blocks[index].length);
     }
     return stripe;
