@@ -24,29 +24,36 @@ final class OriginRows {
   private static final Set<String> STATES = Set.of("new", "ready", "removed");
   private static final String COLUMNS = "origin_id, kind, path, state, incarnation, created";
 
-  /// Live segments that could be read until now, and no more without this origin. What is known to
-  /// be damaged or was declared lost does not count; what is merely away does, for it may come
-  /// back. While no other is away and nothing waits to be mended there is none, and nobody counts.
+  /// Live segments that could be read until now, and no more without this origin: by all their
+  /// shards, or by those alone that are neither known to be damaged nor declared lost. What is
+  /// merely away counts, for it may come back. While no other is away and nothing waits to be
+  /// mended there is none, and nobody counts.
   private static final String LOST_WITH =
       """
-      SELECT count(*) FROM (
-        SELECT l.write_id FROM location l JOIN segment s USING (write_id) JOIN origin o USING (origin_id)
-         WHERE s.live AND s.m > 0 AND (EXISTS (SELECT FROM origin_absence WHERE origin_id <> $1)
-                                       OR EXISTS (SELECT FROM heal_task WHERE state = 'open'))
-           AND NOT EXISTS (SELECT FROM origin_absence a
+      WITH shard AS (
+        SELECT l.write_id, l.shard_index, s.k, l.origin_id <> $1 AS other,
+               NOT EXISTS (SELECT FROM origin_absence a
                             WHERE a.origin_id = l.origin_id AND a.origin_id <> $1 AND a.declared)
            AND NOT EXISTS (SELECT FROM heal_task t JOIN heal_damage d USING (task_id)
                             WHERE t.write_id = l.write_id AND t.state = 'open'
                               AND d.shard_index = l.shard_index AND d.attempt_id = l.attempt_id
                               AND d.evidence IN ('MISSING', 'CORRUPT', 'STALE')
-                              AND NOT d.manifest_only) AND\
+                              AND NOT d.manifest_only) AS sound
+          FROM location l JOIN segment s USING (write_id) JOIN origin o USING (origin_id)
+         WHERE s.live AND s.m > 0 AND (EXISTS (SELECT FROM origin_absence WHERE origin_id <> $1)
+                                       OR EXISTS (SELECT FROM heal_task WHERE state = 'open')) AND\
       """
           + " "
           + AbsenceRows.VALID
           + """
-             GROUP BY l.write_id, s.k
-            HAVING count(DISTINCT l.shard_index) >= s.k
-               AND count(DISTINCT l.shard_index) FILTER (WHERE l.origin_id <> $1) < s.k) x
+            OFFSET 0
+          )
+          SELECT count(*) FROM (
+            SELECT FROM shard GROUP BY write_id, k
+            HAVING (count(DISTINCT shard_index) >= k
+                    AND count(DISTINCT shard_index) FILTER (WHERE other) < k)
+                OR (count(DISTINCT shard_index) FILTER (WHERE sound) >= k
+                    AND count(DISTINCT shard_index) FILTER (WHERE sound AND other) < k)) x
           """;
 
   private final Db db;

@@ -383,6 +383,15 @@ class CatalogRegistryIT {
   }
 
   @Test
+  @DisplayName("T11: what could be read if a lost origin were found keeps its last shards")
+  void whatWasDeclaredLostMayYetBeFound() {
+    put("k");
+    house.sql("UPDATE location SET state = 'missed' WHERE origin_id = 'o0'");
+    house.sql("INSERT INTO origin_absence (origin_id, since, declared) VALUES ('o1', now(), true)");
+    assertThat(house.refusal(SAVE_ORIGIN_ROW, replaced("o2")).detail("segments")).isEqualTo("1");
+  }
+
+  @Test
   void whatLayOnAnOriginThatWasRemovedByForceIsReportedMissing() {
     put("k");
     assertThat(house.ask(DROP_ORIGIN, new DropOrigin("o1", true)).segments()).isEqualTo(1);
