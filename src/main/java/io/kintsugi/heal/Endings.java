@@ -85,9 +85,7 @@ final class Endings {
 
   private void send(String owner, List<Ending> endings) {
     var question = new MendMany(owner, endings.stream().map(Ending::mended).toList());
-    world
-        .bus()
-        .ask(CatalogHealContract.MEND_MANY, question)
+    Moves.insist(world, CatalogHealContract.MEND_MANY, question)
         .map(answer -> {
           CrashPoint.HEAL_MOVED.pass();
           return answer.taskIds();

@@ -52,8 +52,8 @@ final class Healer {
   /// Fewer small segments are no quicker together.
   private static final int BATCH_MIN = 4;
 
-  /// Some read and write while others commit.
-  private static final int BATCHES_MAX = 4;
+  /// One reads and writes while the other commits.
+  private static final int BATCHES_MAX = 2;
 
   private final World world;
   private final WriteSession session;

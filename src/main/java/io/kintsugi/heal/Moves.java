@@ -11,11 +11,12 @@ import io.kintsugi.contract.CatalogPackContract;
 import io.kintsugi.contract.CatalogPackContract.FindShards;
 import io.kintsugi.contract.Segment;
 import io.kintsugi.heal.Claim.End;
+import io.kintsugi.kernel.Call;
 import io.kintsugi.kernel.Failure;
 import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.kernel.Retries;
 import io.kintsugi.kernel.World;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -26,8 +27,8 @@ import org.slf4j.LoggerFactory;
 /// Swaps rows to rebuilt shards, one compare-and-set each.
 final class Moves {
   private static final Logger LOG = LoggerFactory.getLogger(Moves.class);
-  private static final int TRIES = 3;
-  private static final Duration AGAIN = Duration.ofMillis(200);
+  private static final List<Duration> AGAIN =
+      List.of(Duration.ofMillis(200), Duration.ofMillis(200));
 
   private final Bench bench;
   private final World world;
@@ -86,23 +87,13 @@ final class Moves {
     var task = claim.task();
     var question =
         new MoveShards(claim.owner(), task.taskId(), task.attempt(), segment.writeId(), moves);
-    return ask(question, TRIES);
+    return insist(world, CatalogHealContract.MOVE_SHARDS, question);
   }
 
-  private Future<ShardsMoved> ask(MoveShards question, int tries) {
-    return world
-        .bus()
-        .ask(CatalogHealContract.MOVE_SHARDS, question)
-        .recover(cause -> {
-          var failure = Failure.from(cause);
-          boolean again = failure.is(FailureCode.TIMEOUT) || failure.is(FailureCode.UNAVAILABLE);
-          if (!again || tries == 1) {
-            return Future.failedFuture(failure);
-          }
-          var later = Promise.<ShardsMoved>promise();
-          world.after(AGAIN, () -> ask(question, tries - 1).onComplete(later));
-          return later.future();
-        });
+  /// Asks for what changes nothing twice, and again a few times while its outcome is unknown.
+  static <Q extends Record, A extends Record> Future<A> insist(
+      World world, Call<Q, A> call, Q question) {
+    return Retries.run(world, AGAIN, () -> world.bus().ask(call, question));
   }
 
   /// Drops rows of copies that are not needed; what could not be dropped now is another time.

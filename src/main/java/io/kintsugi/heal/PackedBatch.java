@@ -3,7 +3,6 @@ package io.kintsugi.heal;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.contract.CatalogHealContract;
-import io.kintsugi.contract.CatalogHealContract.ManyMended;
 import io.kintsugi.contract.CatalogHealContract.MendMany;
 import io.kintsugi.contract.CatalogHealContract.Mended;
 import io.kintsugi.contract.CatalogHealContract.Move;
@@ -15,12 +14,9 @@ import io.kintsugi.heal.Claim.End;
 import io.kintsugi.heal.PackedLooks.Wanted;
 import io.kintsugi.kernel.CrashPoint;
 import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
 import io.kintsugi.kernel.World;
 import io.kintsugi.route.Rank;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -40,9 +36,6 @@ final class PackedBatch {
 
   /// Of records that are read and written at once.
   private static final long BYTES_MAX = 4L << 20;
-
-  private static final int MEND_TRIES = 3;
-  private static final Duration AGAIN = Duration.ofMillis(200);
 
   private static final Comparator<PackedItem> BY_SOURCE =
       Comparator.comparing((PackedItem item) -> item.source.originId())
@@ -271,7 +264,7 @@ final class PackedBatch {
       return Future.succeededFuture();
     }
     var session = owner;
-    return mend(new MendMany(session, mended), MEND_TRIES)
+    return Moves.insist(world, CatalogHealContract.MEND_MANY, new MendMany(session, mended))
         .<Void>map(answer -> {
           CrashPoint.HEAL_MOVED.pass();
           for (long id : answer.taskIds()) {
@@ -286,23 +279,6 @@ final class PackedBatch {
           if ("session".equals(Failure.from(cause).detail("what"))) {
             bench.session().lost(session);
           }
-        });
-  }
-
-  /// Asked again when its outcome is unknown; it changes nothing twice.
-  private Future<ManyMended> mend(MendMany question, int tries) {
-    return world
-        .bus()
-        .ask(CatalogHealContract.MEND_MANY, question)
-        .recover(cause -> {
-          var failure = Failure.from(cause);
-          boolean again = failure.is(FailureCode.TIMEOUT) || failure.is(FailureCode.UNAVAILABLE);
-          if (!again || tries == 1) {
-            return Future.failedFuture(failure);
-          }
-          var later = Promise.<ManyMended>promise();
-          world.after(AGAIN, () -> mend(question, tries - 1).onComplete(later));
-          return later.future();
         });
   }
 }

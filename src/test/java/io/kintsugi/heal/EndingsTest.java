@@ -86,7 +86,8 @@ class EndingsTest {
     near.catalog.mendsFail = true;
     assertThat(heal("Background")).containsOnly("healed");
     all.forEach(this::assertMended);
-    assertThat(near.catalog.mends).isNotEmpty();
+    var first = near.catalog.mends.remove();
+    assertThat(near.catalog.mends).as("asked again, for it may have been done").contains(first);
     assertThat(near.catalog.settled).hasSize(COUNT);
   }
 

@@ -9,9 +9,13 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.Map;
+import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// kill -9 in the middle of heals, restarted at once: what the killed node had claimed is taken up
 /// again without waiting for a lease, and everything is whole soon after (A7; T8).
@@ -21,6 +25,7 @@ class HealKillIT {
   private static final int OBJECTS = 10;
   private static final int OBJECT_BYTES = 12_000_000;
   private static final int LOST_SHARDS = 2;
+  private static final String BEGIN = "{\"auto_heal_enabled\":true}";
   private static final String BUCKET = "mended";
   private static final long NANOS_PER_MILLI = 1_000_000;
 
@@ -38,7 +43,8 @@ class HealKillIT {
     try (var node = RunningNode.start(data)) {
       fill(node);
       var disk = new Disk(data);
-      damage(node, disk);
+      damage(node, disk, 1);
+      node.rest().put("/admin/policy/heal", BEGIN);
       for (int kill = 0; kill < KILLS; kill++) {
         killAmidHeals(node, node::killJvm, disk);
         node.restart();
@@ -51,11 +57,34 @@ class HealKillIT {
       System.out.printf(
           "%d kills amid heals: whole %d ms after the last restart%n",
           2 * KILLS, (System.nanoTime() - restarted) / NANOS_PER_MILLI);
-      assertThat(node.rest().wrong()).as("what a scan of every byte finds").isEmpty();
-      try (var store = new Store(node.s3Url())) {
-        for (int i = 0; i < OBJECTS; i++) {
-          assertThat(store.get(BUCKET, key(i))).isEqualTo(Store.bytes(i, OBJECT_BYTES));
-        }
+      assertWhole(node);
+    }
+  }
+
+  @Tag("long")
+  @ParameterizedTest
+  @ValueSource(
+      strings = {"heal.proven:3", "move.open:1", "settle.open:1", "move.made:1", "heal.moved:1"})
+  @DisplayName("T6: a death while many heals end in one transaction loses none of them")
+  void healsThatEndTogetherSurviveADeath(String point) throws Exception {
+    try (var node = RunningNode.start(data)) {
+      fill(node);
+      damage(node, new Disk(data), 8);
+      node.killJvm();
+      assertThat(node.restartToDie(point)).isTrue();
+      node.rest().put("/admin/policy/heal", BEGIN);
+      assertThat(node.awaitEnd(WHOLE_LIMIT)).isTrue();
+      node.restart();
+      node.rest().awaitWhole(WHOLE_LIMIT);
+      assertWhole(node);
+    }
+  }
+
+  private static void assertWhole(RunningNode node) throws Exception {
+    assertThat(node.rest().wrong()).as("what a scan of every byte finds").isEmpty();
+    try (var store = new Store(node.s3Url())) {
+      for (int i = 0; i < OBJECTS; i++) {
+        assertThat(store.get(BUCKET, key(i))).isEqualTo(Store.bytes(i, OBJECT_BYTES));
       }
     }
   }
@@ -74,10 +103,12 @@ class HealKillIT {
     node.rest().awaitWhole();
   }
 
-  /// Deletes shards of every object and has them found; healing begins at the end, one at a time.
-  private static void damage(RunningNode node, Disk disk) throws Exception {
+  /// Deletes shards of every object and has them found; healing has yet to be switched on.
+  private static void damage(RunningNode node, Disk disk, int atOnce) throws Exception {
     var rest = node.rest();
-    rest.put("/admin/policy/heal", "{\"auto_heal_enabled\":false,\"max_concurrent_heals\":1}");
+    rest.put(
+        "/admin/policy/heal",
+        "{\"auto_heal_enabled\":false,\"max_concurrent_heals\":" + atOnce + "}");
     for (int i = 0; i < OBJECTS; i++) {
       var shards = disk.shards(BUCKET, key(i));
       for (int lost = 0; lost < LOST_SHARDS; lost++) {
@@ -85,7 +116,6 @@ class HealKillIT {
       }
     }
     assertThat(rest.awaitScan(rest.startScan("Quick")).path("issues")).hasSize(OBJECTS);
-    rest.put("/admin/policy/heal", "{\"auto_heal_enabled\":true}");
   }
 
   private static boolean isHalfWritten(Disk disk, Map<Path, Long> before, long wholeBytes)
