@@ -27,6 +27,8 @@ final class Packer {
   /// The longest that a question waits for company.
   private static final long LINGER_NANOS_MAX = 12_000_000;
 
+  private static final long LINGER_NANOS_EACH = 2_000_000;
+
   private final World world;
   private final Places places;
   private final Map<OriginRef, Lane> lanes = new HashMap<>();
@@ -64,6 +66,7 @@ final class Packer {
     private final Linger linger = new Linger(world, this::ask);
     private boolean asking;
     private long lastNanos;
+    private int lastCompany;
 
     Lane(OriginRef origin) {
       this.origin = origin;
@@ -74,16 +77,18 @@ final class Packer {
       advance();
     }
 
-    /// Waits for half of those who write now: one half is flushed while the other is committed. A
-    /// lone write waits for nobody, and few wait little, because their questions are soon answered.
+    /// Waits for a good half of those who write now: the others are being committed. A lone write
+    /// waits for nobody. Who is expected may have stalled, so it waits half a flush, and longer
+    /// only where that has just brought many together.
     private void advance() {
       if (asking || waiting.isEmpty()) {
         return;
       }
-      if (2 * waiting.size() >= Math.min(expected, QUESTION_RECORDS_MAX)) {
+      if (waiting.size() >= 5 * Math.min(expected, QUESTION_RECORDS_MAX) / 8) {
         linger.end();
       } else {
-        linger.atMost(Duration.ofNanos(Math.min(LINGER_NANOS_MAX, 2 * lastNanos)));
+        long nanos = lastNanos / 2 + lastCompany * LINGER_NANOS_EACH;
+        linger.atMost(Duration.ofNanos(Math.min(LINGER_NANOS_MAX, nanos)));
       }
     }
 
@@ -110,6 +115,7 @@ final class Packer {
         return;
       }
       asking = true;
+      lastCompany = records.size() - 1;
       long askedNanos = world.nanos();
       world
           .bus()
