@@ -154,7 +154,9 @@ final class Relays {
                 .take()
                 .compose(session -> {
                   var hold = session.hold();
-                  return write(source, anew, hold)
+                  // Whatever is thrown on the way must not keep the hold.
+                  return Future.succeededFuture()
+                      .compose(_ -> write(source, anew, hold))
                       .compose(segment -> requireWider(wish, segment))
                       .onFailure(_ -> hold.release())
                       .compose(segment -> swap(wish, segment, hold));

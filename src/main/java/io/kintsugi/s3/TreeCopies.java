@@ -6,6 +6,7 @@ import io.kintsugi.kernel.BlobSink;
 import io.kintsugi.kernel.BlobSource;
 import io.kintsugi.kernel.Blobs;
 import io.kintsugi.kernel.Failure;
+import io.kintsugi.kernel.FailureCode;
 import io.kintsugi.kernel.World;
 import io.vertx.core.Future;
 import java.time.Instant;
@@ -170,7 +171,11 @@ final class TreeCopies {
                 requested
                     .exchange()
                     .onGivenUp(
-                        copied, () -> world.bus().publish(ObjectContract.PUT_FORSAKEN, forsaken));
+                        copied,
+                        () -> {
+                          sink.abort(Failure.of(FailureCode.CANCELLED, "the client went away"));
+                          world.bus().publish(ObjectContract.PUT_FORSAKEN, forsaken);
+                        });
                 return copied;
               });
         })
