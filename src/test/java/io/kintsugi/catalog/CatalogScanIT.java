@@ -266,7 +266,9 @@ class CatalogScanIT {
     assertThat(damaged.survivesLosses()).isEqualTo(-1);
     assertThat(damaged.objectsBySpare()).isEqualTo(Map.of("1", 2L, "0", 2L, "-1", 1L));
 
-    origin(0, "new", "00000000000000bb", House.ORIGIN_INCARNATION);
+    // As if it had been replaced before that damage was known: now it would be refused.
+    house.sql(
+        "UPDATE origin SET state = 'new', incarnation = '00000000000000bb' WHERE origin_id = 'o0'");
     assertThat(standing("safe").objectsBySpare()).isEqualTo(Map.of("0", 3L, "-1", 2L));
     origin(0, "ready", "00000000000000bb", "00000000000000bb");
     assertThat(standing("safe").objectsBySpare())
