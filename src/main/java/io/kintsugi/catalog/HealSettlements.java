@@ -60,8 +60,7 @@ final class HealSettlements {
   /// Nothing was learnt: it is as if it had not been claimed.
   private static final String LET_GO =
       """
-      UPDATE heal_task SET settled = attempt, owner = NULL, lease_until = NULL, due = now(),
-             unrecoverable = false
+      UPDATE heal_task SET settled = attempt, owner = NULL, lease_until = NULL, due = now()
        WHERE task_id = $1
       """;
 

@@ -434,6 +434,18 @@ class CatalogHealIT {
   }
 
   @Test
+  void whatIsUnrecoverableStaysSoWhenALaterTryIsInterrupted() {
+    var segment = put("k");
+    report(null, damage(segment, 0), damage(segment, 1));
+    settle(claim("me", 1).getFirst(), "unrecoverable", null);
+    house.sql("UPDATE heal_task SET due = now()");
+
+    settle(claim("me", 1).getFirst(), "interrupted", null);
+
+    assertThat(queue().unrecoverable()).isEqualTo(1);
+  }
+
+  @Test
   void deletingWhatIsBrokenEndsItsRowsAndRequests() {
     report(null, damage(put("k"), 0));
     var request = request("k", 3);
