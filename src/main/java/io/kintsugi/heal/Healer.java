@@ -4,7 +4,6 @@ import io.kintsugi.contract.CatalogHealContract;
 import io.kintsugi.contract.CatalogHealContract.ClaimHeals;
 import io.kintsugi.contract.CatalogHealContract.ClaimedHeals;
 import io.kintsugi.contract.CatalogHealContract.RemapPriorities;
-import io.kintsugi.contract.CatalogHealContract.RenewHeal;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.DamageReported;
 import io.kintsugi.contract.OriginContract;
@@ -41,13 +40,6 @@ final class Healer {
   private static final String STOPPED = "Stopped";
   private static final Duration POLL = Duration.ofSeconds(2);
   private static final Duration TRY_AGAIN = Duration.ofSeconds(1);
-  private static final long LEASE_MILLIS = 60_000;
-
-  /// A lease is renewed so many times in its life.
-  private static final int RENEWALS = 3;
-
-  /// What was claimed so lately needs no new lease: there is time for two more tries.
-  private static final Duration FRESH = Duration.ofMillis(LEASE_MILLIS / 6);
 
   /// Fewer small segments are no quicker together.
   private static final int BATCH_MIN = 4;
@@ -64,6 +56,7 @@ final class Healer {
   private final Relocations relocations;
   private final Settling settling;
   private final BatchSearch batchSearch;
+  private final Lookahead lookahead = new Lookahead();
   private final Map<Long, Repair> running = new LinkedHashMap<>();
 
   /// Claimed, and waiting for room.
@@ -107,7 +100,7 @@ final class Healer {
     world.bus().listen(HealContract.DAMAGE_REPORTED, this::hear);
     world.bus().listen(OriginContract.ORIGIN_CHANGED, haste::meet);
     world.every(POLL, this::wake);
-    world.every(Duration.ofMillis(LEASE_MILLIS / RENEWALS), this::renewClaims);
+    Leases.keep(world, running.values());
     session.open();
     askPolicies();
     haste.begin();
@@ -267,8 +260,8 @@ final class Healer {
     var question =
         new ClaimHeals(
             owner,
-            more ? room : 1,
-            LEASE_MILLIS,
+            more ? room + lookahead.tasks(workers(known.heal()), world.nanos()) : 1,
+            Leases.LEASE_MILLIS,
             !known.heal().autoHealEnabled(),
             List.copyOf(running.keySet()),
             batchMax,
@@ -301,11 +294,15 @@ final class Healer {
 
   private void begin(ClaimedHeals claimed, String owner, HealPolicy policy, boolean smallSought) {
     var small = new ArrayList<Repair>();
+    var each = new ArrayList<Repair>();
     for (var task : claimed.tasks()) {
       CrashPoint.HEAL_CLAIMED.pass();
       var repair = new Repair(bench, policy, new Claim(task, owner));
       running.put(task.taskId(), repair);
-      (PackedTask.is(repair.claim()) ? small : backlog).add(repair);
+      each.add(repair);
+      if (PackedTask.is(repair.claim())) {
+        small.add(repair);
+      }
       if (isStopped() || closed) {
         repair.breakOff(End.of(End.INTERRUPTED, "healing was stopped"));
       }
@@ -313,18 +310,31 @@ final class Healer {
     if (smallSought && !claimed.tasks().isEmpty()) {
       batchSearch.found(small.size());
     }
-    if (small.size() < BATCH_MIN) {
-      backlog.addAll(small);
-    } else {
+    if (small.size() >= BATCH_MIN) {
+      each.removeAll(Set.copyOf(small));
       together(small, policy);
     }
+    backlog.addAll(each);
     work();
+    if (!backlog.isEmpty()) {
+      world.after(Lookahead.PATIENCE, () -> each.forEach(this::giveBackIfWaiting));
+    }
+  }
+
+  private void giveBackIfWaiting(Repair repair) {
+    if (backlog.remove(repair)) {
+      repair.breakOff(End.of(End.INTERRUPTED, "no worker became free for it"));
+      repair.run().onSuccess(end -> settle(repair, end));
+    }
   }
 
   /// A batch takes the place of one.
   private int room(HealPolicy policy) {
-    return pacer.room(
-        Math.min(policy.maxWorkers(), policy.maxConcurrentHeals()), alone() + batches);
+    return workers(policy) - alone() - batches;
+  }
+
+  private int workers(HealPolicy policy) {
+    return pacer.workers(Math.min(policy.maxWorkers(), policy.maxConcurrentHeals()));
   }
 
   private int alone() {
@@ -335,6 +345,7 @@ final class Healer {
     var known = policies;
     while (known != null && !backlog.isEmpty() && room(known.heal()) > 0) {
       var repair = backlog.remove();
+      lookahead.begun(world.nanos());
       repair.run().onSuccess(end -> settle(repair, end));
     }
   }
@@ -352,26 +363,6 @@ final class Healer {
           HealNews.log(ends.size());
           proceed();
         });
-  }
-
-  private void renewClaims() {
-    for (var repair : List.copyOf(running.values())) {
-      if (repair.age().compareTo(FRESH) < 0) {
-        continue;
-      }
-      var task = repair.claim().task();
-      var question =
-          new RenewHeal(task.taskId(), task.attempt(), repair.claim().owner(), LEASE_MILLIS);
-      world
-          .bus()
-          .ask(CatalogHealContract.RENEW_HEAL, question)
-          .onFailure(cause -> {
-            var failure = Failure.from(cause);
-            if (failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.NOT_FOUND)) {
-              repair.breakOff(End.of(End.LOST, failure.text()));
-            }
-          });
-    }
   }
 
   private void settle(Repair repair, End end) {

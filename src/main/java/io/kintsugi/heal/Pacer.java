@@ -44,9 +44,9 @@ final class Pacer {
     return throttle;
   }
 
-  /// How many heals may begin beside `running` ones: while others want something, few at a time.
-  int room(int mostAtOnce, int running) {
-    return (pace.isBounded() ? Math.min(mostAtOnce, BESIDE_OTHERS) : mostAtOnce) - running;
+  /// How many heals may run at once: while others want something, few.
+  int workers(int mostAtOnce) {
+    return pace.isBounded() ? Math.min(mostAtOnce, BESIDE_OTHERS) : mostAtOnce;
   }
 
   private void hear(LoadReported load) {

@@ -45,6 +45,7 @@ final class Repair {
   private final Set<String> refused = new HashSet<>();
   private final Map<Integer, Known> repaired = new TreeMap<>();
   private final long beginNanos;
+  private long waitedNanos;
   private long rebuildNanos;
   private int passes;
   private boolean forensic;
@@ -79,6 +80,7 @@ final class Repair {
     if (verdict != null) {
       return Future.succeededFuture(verdict);
     }
+    waitedNanos = age().toNanos();
     return shards.look(claim.task()).compose(_ -> step()).otherwise(this::trouble);
   }
 
@@ -175,7 +177,7 @@ final class Repair {
   }
 
   private Results.Times times() {
-    return new Results.Times(world.nanos() - beginNanos, rebuildNanos, readBack.nanos());
+    return new Results.Times(age().toNanos() - waitedNanos, rebuildNanos, readBack.nanos());
   }
 
   private Future<End> done(@Nullable String reason) {

@@ -197,4 +197,29 @@ class HealerTimeTest {
     var end = near.catalog.settled.poll(10, SECONDS);
     assertThat(Objects.requireNonNull(end).outcome()).isEqualTo("healed");
   }
+
+  @Test
+  void whatWasClaimedAheadGoesBackWhenNoWorkerBecomesFree() throws Exception {
+    near.policy.heal = new HealPolicy(1, 4, 300_000, true, true, Map.of(), 4, 100);
+    for (int i = 1; i <= 30; i++) {
+      var stored = near.keep(HealFixture.segment(new Layout(4, 2), 400_000, i));
+      near.origins.disk("disk-a").files.remove(stored.name(0));
+      if (i > 6) {
+        near.origins.disk("disk-b").hangOnRead.add(stored.name(1));
+      }
+      near.catalog.damaged(stored, "Background", HealFixture.damages(stored, Evidence.MISSING, 0));
+    }
+    await(vertx.deployVerticle(timed));
+    for (int step = 0; step < STEPS && near.catalog.due.size() >= 30 - 6 - 4; step++) {
+      near.catalog.settled.poll(5, MILLISECONDS);
+    }
+
+    var end = stepsUntilSettled(Duration.ofMillis(50), 200);
+    while (end != null && end.outcome().equals("healed")) {
+      end = stepsUntilSettled(Duration.ofMillis(50), 200);
+    }
+
+    assertThat(Objects.requireNonNull(end).outcome()).isEqualTo("interrupted");
+    assertThat(end.reason()).isEqualTo("no worker became free for it");
+  }
 }
