@@ -51,7 +51,12 @@ final class SixPlusTwoKernel implements Kernel {
 
   @Override
   public void weightedSum(Weights weights, byte[][] sources, byte[] target, int from, int to) {
-    other.weightedSum(weights, sources, target, from, to);
+    if (!Arrays.equals(weights.coefficients, ROW)) {
+      other.weightedSum(weights, sources, target, from, to);
+      return;
+    }
+    // The weighted sum is stored last, over the plain one.
+    parity(sources, target, target, from, to);
   }
 
   @Override
