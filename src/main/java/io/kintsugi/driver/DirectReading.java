@@ -10,7 +10,6 @@ import java.nio.file.OpenOption;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.List;
-import java.util.concurrent.ConcurrentLinkedDeque;
 import org.jspecify.annotations.Nullable;
 
 /// An open file whose bytes come from the disk itself, past the page cache: what is read is what
@@ -22,10 +21,6 @@ record DirectReading(String name, FileChannel channel, OpenFiles files) implemen
 
   /// The JDK has it in a module that not every JDK has; null without it.
   private static final @Nullable OpenOption PAST_CACHE = find();
-
-  /// Those that no read is using: as many as reads were ever under way at once. The last one used
-  /// is the first to be used again, because it may still be in the processor's cache.
-  private static final ConcurrentLinkedDeque<ByteBuffer> FREE = new ConcurrentLinkedDeque<>();
 
   /// Null where the file system does not read past the cache.
   static @Nullable DirectReading open(String name, Path path, OpenFiles files)
@@ -79,8 +74,7 @@ record DirectReading(String name, FileChannel channel, OpenFiles files) implemen
         name,
         () -> {
           var filling = new ArrayDeque<>(targets);
-          var free = FREE.pollFirst();
-          var buffer = free == null ? HugePages.allocate() : free;
+          var buffer = PagePool.take();
           try {
             long read = 0;
             while (read < wanted) {
@@ -93,9 +87,30 @@ record DirectReading(String name, FileChannel channel, OpenFiles files) implemen
             }
             return read;
           } finally {
-            FREE.addFirst(buffer);
+            PagePool.giveBack(buffer);
           }
         });
+  }
+
+  @Override
+  public Driver.@Nullable Lent lend(long position, int lengthBytes) throws DriverException {
+    var page = position % ALIGNMENT + lengthBytes <= HugePages.BYTES ? PagePool.lend() : null;
+    if (page == null) {
+      return null;
+    }
+    Driver.Lent lent = null;
+    try {
+      var bytes = Errno.attempt(name, () -> readSome(page.bytes(), lengthBytes, position));
+      // A read may also end early before a bad sector, which only the next one tells.
+      if (bytes.remaining() == lengthBytes || position + bytes.remaining() >= sizeBytes()) {
+        lent = new Driver.Lent(bytes, page.giveBack());
+      }
+      return lent;
+    } finally {
+      if (lent == null) {
+        page.giveBack().run();
+      }
+    }
   }
 
   /// One access to the disk; nothing at the end of the file.

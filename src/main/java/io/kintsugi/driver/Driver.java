@@ -251,7 +251,7 @@ public interface Driver extends AutoCloseable {
   /// A file being written from its first byte on, in order. Used by one thread at a time. Closing
   /// leaves the file as it is.
   interface Writing extends Opened {
-    /// Appends all that remains in the buffer.
+    /// Appends all that remains in the buffer, which is the caller's again afterwards.
     void write(ByteBuffer bytes) throws DriverException;
 
     /// May bring what was written so far nearer to the disk, so that the flush to come has less to
@@ -325,6 +325,14 @@ public interface Driver extends AutoCloseable {
       return read;
     }
 
+    /// Reads into memory of the driver's own, which saves a copy. Fewer bytes mean that the file
+    /// ends there.
+    ///
+    /// @return null if that cannot be done now; then they are to be read in the usual way
+    default @Nullable Lent lend(long position, int lengthBytes) throws DriverException {
+      return null;
+    }
+
     /// Whether large pieces come as soon as small ones, and so are worth less effort.
     default boolean favoursLargePieces() {
       return false;
@@ -335,4 +343,9 @@ public interface Driver extends AutoCloseable {
     /// before it is read. Returns at once, and holds until the next saying.
     default void expect(long from, long to) {}
   }
+
+  /// Bytes in memory of a driver's own.
+  ///
+  /// @param giveBack to be called at most once, when nobody reads them any more
+  record Lent(ByteBuffer bytes, Runnable giveBack) {}
 }

@@ -43,7 +43,8 @@ public final class Block {
       int payloadBytes) {
     var head = ByteBuffer.wrap(buffer, offset, Striping.HEAD_BYTES);
     putFields(head, writeId, index, k, m, blockNumber, payloadBytes);
-    head.putInt(offset, checksum(buffer, offset, payloadBytes));
+    head.putInt(
+        offset, checksum(ByteBuffer.wrap(buffer, offset, Striping.HEAD_BYTES + payloadBytes)));
   }
 
   /// Writes the head at the beginning of a block whose payload is still being made.
@@ -94,14 +95,26 @@ public final class Block {
       int m,
       long blockNumber,
       int payloadBytes) {
-    if (length != Striping.HEAD_BYTES + payloadBytes) {
+    var block = ByteBuffer.wrap(buffer, offset, length);
+    return verify(block, writeId, index, k, m, blockNumber, payloadBytes);
+  }
+
+  private static Verdict verify(
+      ByteBuffer block,
+      WriteId writeId,
+      int index,
+      int k,
+      int m,
+      long blockNumber,
+      int payloadBytes) {
+    if (block.remaining() != Striping.HEAD_BYTES + payloadBytes) {
       return Verdict.WRONG_LENGTH;
     }
-    var head = ByteBuffer.wrap(buffer, offset, length).slice();
+    var head = block.slice();
     if (head.getInt(MAGIC_AT) != MAGIC) {
       return Verdict.BAD_MAGIC;
     }
-    if (head.getInt(0) != checksum(buffer, offset, payloadBytes)) {
+    if (head.getInt(0) != checksum(block)) {
       return Verdict.BAD_CHECKSUM;
     }
     if (head.getLong(WRITE_ID_AT) != writeId.session()
@@ -126,17 +139,14 @@ public final class Block {
   /// Judges a block of the shard that a header describes.
   public static Verdict verify(
       byte[] buffer, int offset, int length, ShardHeader header, int blockNumber) {
+    return verify(ByteBuffer.wrap(buffer, offset, length), header, blockNumber);
+  }
+
+  /// The same of what remains in a buffer, which is left as it is.
+  public static Verdict verify(ByteBuffer block, ShardHeader header, int blockNumber) {
     int payload = header.striping().cellBytes(blockNumber);
     return verify(
-        buffer,
-        offset,
-        length,
-        header.writeId(),
-        header.index(),
-        header.k(),
-        header.m(),
-        blockNumber,
-        payload);
+        block, header.writeId(), header.index(), header.k(), header.m(), blockNumber, payload);
   }
 
   private static boolean unnamedAreZero(ByteBuffer head) {
@@ -146,9 +156,9 @@ public final class Block {
         && head.getLong(UNNAMED_AT + 16) == 0;
   }
 
-  private static int checksum(byte[] buffer, int offset, int payloadBytes) {
+  private static int checksum(ByteBuffer block) {
     var sum = new CRC32C();
-    sum.update(buffer, offset + MAGIC_AT, Striping.HEAD_BYTES - MAGIC_AT + payloadBytes);
+    sum.update(block.slice().position(MAGIC_AT));
     return (int) sum.getValue();
   }
 }

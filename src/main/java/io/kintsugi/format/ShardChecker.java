@@ -1,5 +1,6 @@
 package io.kintsugi.format;
 
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -112,16 +113,34 @@ public final class ShardChecker {
 
   /// Takes the bytes of [#next]; fewer than wanted mean that the file ends there.
   public void accept(byte[] source, int offset, int length) {
+    accept(ByteBuffer.wrap(source, offset, length));
+  }
+
+  /// The same of what remains in a buffer; a block is judged where it lies.
+  public void accept(ByteBuffer source) {
+    int length = source.remaining();
     var want = next();
     if (want == null || length > want.length()) {
       throw new IllegalStateException("nobody wanted so many bytes");
     }
     switch (step) {
-      case HEADER -> judgeHeader(source, offset, length);
-      case BLOCKS -> judgeBlock(want, source, offset, length);
-      case FOOTER -> judgeFooter(want, source, offset, length);
+      case HEADER -> {
+        var head = inArray(source);
+        judgeHeader(head.array(), head.arrayOffset(), length);
+      }
+      case BLOCKS -> judgeBlock(want, source);
+      case FOOTER -> {
+        var tail = inArray(source);
+        judgeFooter(want, tail.array(), tail.arrayOffset(), length);
+      }
       case DONE -> throw new IllegalStateException("the check is over");
     }
+  }
+
+  private static ByteBuffer inArray(ByteBuffer source) {
+    return source.hasArray()
+        ? source.slice()
+        : ByteBuffer.allocate(source.remaining()).put(source.duplicate()).flip();
   }
 
   /// What was found, once [#next] has nothing left to want.
@@ -196,7 +215,8 @@ public final class ShardChecker {
     }
   }
 
-  private void judgeBlock(Want want, byte[] source, int offset, int length) {
+  private void judgeBlock(Want want, ByteBuffer source) {
+    int length = source.remaining();
     var shard = layout();
     if (length < want.length()) {
       fault(new ShardFault(ShardFault.Reason.TRUNCATED, want.offset() + length, nextBlock));
@@ -204,13 +224,13 @@ public final class ShardChecker {
       step = Step.DONE;
       return;
     }
-    var verdict = Block.verify(source, offset, length, shard, nextBlock);
+    var verdict = Block.verify(source, shard, nextBlock);
     if (verdict != Block.Verdict.GOOD) {
       fault(new ShardFault(ShardFault.ofBlock(verdict), want.offset(), nextBlock));
       blocksSound = false;
     }
     if (digest != null) {
-      digest.update(source, offset, length);
+      digest.update(source);
     }
     nextBlock++;
     step = nextBlock < shard.blocks() ? Step.BLOCKS : Step.FOOTER;

@@ -1,5 +1,6 @@
 package io.kintsugi.format;
 
+import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
@@ -16,6 +17,11 @@ public final class ShardDigest {
   /// Adds the next block (or blocks): head and payload.
   public void update(byte[] source, int offset, int length) {
     sha256.update(source, offset, length);
+  }
+
+  /// The same of what remains in a buffer, which is left as it is.
+  void update(ByteBuffer source) {
+    sha256.update(source.duplicate());
   }
 
   /// Ends the sum: 64 lower-case hexadecimal digits. The digest is then spent.

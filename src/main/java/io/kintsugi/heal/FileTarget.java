@@ -6,10 +6,12 @@ import io.kintsugi.contract.OriginContract.ShardWritten;
 import io.kintsugi.contract.OriginContract.WriteShard;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.kernel.BlobSink;
+import io.kintsugi.kernel.BlockPool;
 import io.kintsugi.kernel.Bytes;
 import io.kintsugi.kernel.Failure;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
+import io.vertx.core.buffer.Buffer;
 import java.util.List;
 
 /// A shard that becomes a file of its own; given up, it has no footer.
@@ -34,7 +36,7 @@ final class FileTarget extends Target {
       return Future.succeededFuture();
     }
     begin();
-    blocks.forEach(this::write);
+    blocks.forEach(block -> write(BlockPool.lend(block, 0, block.length)));
     if (!sink.writeQueueFull()) {
       return Future.succeededFuture();
     }
@@ -48,12 +50,12 @@ final class FileTarget extends Target {
   private void begin() {
     if (!begun) {
       begun = true;
-      write(header.encodeFileHead());
+      write(Bytes.of(header.encodeFileHead()));
     }
   }
 
-  private void write(byte[] bytes) {
-    sink.write(Bytes.of(bytes)).onFailure(cause -> fail(Failure.from(cause)));
+  private void write(Buffer bytes) {
+    sink.write(bytes).onFailure(cause -> fail(Failure.from(cause)));
   }
 
   @Override
@@ -62,7 +64,7 @@ final class FileTarget extends Target {
       return Future.succeededFuture();
     }
     begin();
-    write(footer);
+    write(Bytes.of(footer));
     sink.end().onFailure(cause -> fail(Failure.from(cause)));
     return answer
         .compose(written ->

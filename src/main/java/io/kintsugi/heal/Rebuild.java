@@ -5,9 +5,11 @@ import io.kintsugi.format.ShardHeader;
 import io.kintsugi.kernel.CrashPoint;
 import io.kintsugi.kernel.Failure;
 import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.kernel.Loan;
 import io.kintsugi.kernel.World;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
+import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -110,7 +112,7 @@ final class Rebuild {
     int first = stripe;
     stripe = Math.min(header.blocks(), first + atOnce.getAsInt());
     var lengths = IntStream.range(first, stripe).mapToObj(header.striping()::blockBytes).toList();
-    var blocks = new HashMap<Integer, List<byte[]>>();
+    var blocks = new HashMap<Integer, List<Buffer>>();
     var failed = new HashSet<Integer>();
     var reads = new ArrayList<Future<?>>();
     sources.forEach((index, bytes) ->
@@ -124,19 +126,22 @@ final class Rebuild {
           if (failed.isEmpty()) {
             build(first, blocks);
           } else {
+            giveBack(blocks);
             giveUp(failed);
           }
         });
   }
 
-  private void build(int first, Map<Integer, List<byte[]>> blocks) {
+  private void build(int first, Map<Integer, List<Buffer>> blocks) {
     if (ended) {
+      giveBack(blocks);
       return;
     }
     var digests = new HashMap<Integer, ShardDigest>();
     living().forEach(target -> digests.put(target.index(), target.digest()));
     world
         .compute(() -> Stripe.rebuild(header, first, blocks, digests))
+        .onComplete(_ -> giveBack(blocks))
         .onSuccess(built -> {
           if (!built.bad().isEmpty()) {
             giveUp(Set.copyOf(built.bad()));
@@ -148,6 +153,10 @@ final class Rebuild {
           LOG.error("stripe={} could not be worked on", first, cause);
           giveUp(Set.of());
         });
+  }
+
+  private static void giveBack(Map<Integer, List<Buffer>> blocks) {
+    blocks.values().forEach(read -> read.forEach(Loan::giveBack));
   }
 
   private void give(Map<Integer, List<byte[]>> blocks) {

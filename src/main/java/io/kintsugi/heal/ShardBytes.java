@@ -8,6 +8,7 @@ import io.kintsugi.kernel.BlobSource;
 import io.kintsugi.kernel.Bytes;
 import io.kintsugi.kernel.Failure;
 import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.kernel.Loan;
 import io.kintsugi.kernel.World;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -32,7 +33,7 @@ final class ShardBytes {
 
   private List<Integer> wantedLengths = List.of();
   private boolean paused;
-  private @Nullable Promise<List<byte[]>> wanted;
+  private @Nullable Promise<List<Buffer>> wanted;
   private @Nullable Failure failure;
 
   private ShardBytes(BlobSource source, Turns turns, String originId) {
@@ -99,17 +100,17 @@ final class ShardBytes {
 
   /// The next piece, in its turn.
   Future<byte[]> next(int length) {
-    return next(List.of(length)).map(List::getFirst);
+    return next(List.of(length)).map(pieces -> pieces.getFirst().getBytes());
   }
 
-  /// The next pieces, in their turn; not to be changed. They are asked for one after the other.
-  Future<List<byte[]>> next(List<Integer> lengths) {
+  /// The next pieces, in their turn; to be given back. They are asked for one after the other.
+  Future<List<Buffer>> next(List<Integer> lengths) {
     int length = sum(lengths);
     long unpaid = Math.max(0, length - aheadBytes);
     aheadBytes -= length - unpaid;
     return (unpaid == 0 ? Future.<Void>succeededFuture() : turns.take(originId, unpaid))
         .compose(_ -> {
-          var promise = Promise.<List<byte[]>>promise();
+          var promise = Promise.<List<Buffer>>promise();
           wanted = promise;
           wantedLengths = lengths;
           serve();
@@ -133,6 +134,9 @@ final class ShardBytes {
   void cancel() {
     var reason = Failure.of(FailureCode.CANCELLED, "no more bytes are needed");
     source.cancel(reason);
+    held.forEach(Loan::giveBack);
+    held.clear();
+    heldBytes = 0;
     fail(reason);
   }
 
@@ -167,11 +171,11 @@ final class ShardBytes {
     }
   }
 
-  private byte[] cut(int length) {
+  private Buffer cut(int length) {
     heldBytes -= length;
     if (!held.isEmpty() && held.getFirst().length() == length) {
       // What an origin reads into one array is a block, mostly.
-      return Bytes.array(held.remove(), 0, length);
+      return held.remove();
     }
     var piece = new byte[length];
     int filled = 0;
@@ -184,6 +188,6 @@ final class ShardBytes {
         held.addFirst(first.slice(taken, first.length()));
       }
     }
-    return piece;
+    return Bytes.of(piece);
   }
 }

@@ -5,6 +5,8 @@ import io.kintsugi.format.Block;
 import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.Striping;
+import io.kintsugi.kernel.BlockPool;
+import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -32,7 +34,7 @@ final class Stripe {
   static Built rebuild(
       ShardHeader any,
       int first,
-      Map<Integer, List<byte[]>> sources,
+      Map<Integer, List<Buffer>> sources,
       Map<Integer, ShardDigest> digests) {
     var built = new TreeMap<Integer, List<byte[]>>();
     var targets = digests.keySet().stream().sorted().toList();
@@ -40,12 +42,13 @@ final class Stripe {
     for (int i = 0; i < stripes; i++) {
       int at = i;
       var blocks = new TreeMap<Integer, byte[]>();
-      sources.forEach((index, all) -> blocks.put(index, all.get(at)));
+      sources.forEach((index, all) -> blocks.put(index, copy(all.get(at))));
       var bad = bad(any, first + i, blocks);
       if (!bad.isEmpty()) {
         return new Built(bad, Map.of());
       }
       var whole = blocks(any, first + i, blocks, targets);
+      blocks.values().forEach(BlockPool::giveBack);
       digests.forEach((index, digest) -> {
         var block = whole.getOrDefault(index, NOTHING);
         digest.update(block, 0, block.length);
@@ -55,11 +58,20 @@ final class Stripe {
     return new Built(List.of(), built);
   }
 
+  /// The coder works on arrays. These few stay in the processor's cache, so the memory is read
+  /// once.
+  private static byte[] copy(Buffer block) {
+    var array = BlockPool.take(Striping.BLOCK_BYTES);
+    block.getBytes(array);
+    return array;
+  }
+
   private static List<Integer> bad(ShardHeader any, int stripe, Map<Integer, byte[]> sources) {
     var bad = new ArrayList<Integer>();
     sources.forEach((index, block) -> {
       var header = any.withIndex(index);
-      if (Block.verify(block, 0, block.length, header, stripe) != Block.Verdict.GOOD) {
+      if (Block.verify(block, 0, any.striping().blockBytes(stripe), header, stripe)
+          != Block.Verdict.GOOD) {
         bad.add(index);
       }
     });
@@ -77,11 +89,14 @@ final class Stripe {
     var missing = new ArrayList<Integer>();
     for (int target : targets) {
       var own = sources.get(target);
+      var block = BlockPool.take(striping.blockBytes(stripe));
       if (own == null) {
         missing.add(target);
-        shards[target] = new byte[striping.blockBytes(stripe)];
+        shards[target] = block;
+      } else {
+        System.arraycopy(own, 0, block, 0, block.length);
       }
-      built.put(target, shards[target]);
+      built.put(target, block);
     }
     if (!missing.isEmpty()) {
       int[] from = sources.keySet().stream().mapToInt(Integer::intValue).sorted().toArray();

@@ -6,7 +6,8 @@ import io.vertx.core.streams.WriteStream;
 
 /// The sending end of a byte stream. It sends while the receiver has granted credit and queues what
 /// is written beyond it, so a writer must heed [#writeQueueFull]: nothing else bounds the queue. A
-/// buffer must not change once written: within a JVM it is handed over without a copy.
+/// buffer must not change once written: within a JVM it is handed over without a copy, and one of a
+/// [Loan] must not even be read any more.
 ///
 /// Used on its verticle's context only. Every write completes, at the latest when the stream ends.
 /// A drain handler is called once, when there is room again or the stream has ended, and then

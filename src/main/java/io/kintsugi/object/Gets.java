@@ -11,6 +11,7 @@ import io.kintsugi.kernel.BlobSink;
 import io.kintsugi.kernel.BlobTicket;
 import io.kintsugi.kernel.Failure;
 import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.kernel.Loan;
 import io.kintsugi.offline.OfflineCopies;
 import io.kintsugi.offline.Tee;
 import io.kintsugi.route.Rank;
@@ -195,10 +196,12 @@ final class Gets {
         sink.end();
         return;
       }
-      pieces.forEach(sink::write);
       if (tee != null) {
+        // Neither of two receivers knows when the other has done.
+        pieces.forEach(Loan::keep);
         tee.write(pieces);
       }
+      pieces.forEach(sink::write);
       if (sink.writeQueueFull()) {
         sink.drainHandler(_ -> advanceWhenTaken());
       } else {

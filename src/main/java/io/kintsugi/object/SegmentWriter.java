@@ -8,15 +8,21 @@ import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.ManifestDraft;
 import io.kintsugi.format.Names;
 import io.kintsugi.format.Striping;
+import io.kintsugi.kernel.BlockPool;
 import io.kintsugi.kernel.Bytes;
 import io.kintsugi.kernel.Failure;
+import io.kintsugi.kernel.Loan;
 import io.kintsugi.kernel.World;
 import io.kintsugi.session.WriteSession;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /// Writes one segment: fills a stripe while the one before is coded and sent.
@@ -106,31 +112,39 @@ final class SegmentWriter implements OpenSegment {
   }
 
   private void dispatch(Stripe stripe) {
+    // Each by itself: an origin that lags holds up no other's blocks.
+    var loans =
+        Arrays.stream(stripe.blocks())
+            .map(block -> new Loan(() -> BlockPool.giveBack(block)))
+            .toList();
     var summed = sum.add(striping, stripe);
     var sent =
         coding
             .then(striping.stripeBytes(stripe.number()), () -> encoder.encode(stripe))
-            .compose(this::send);
+            .compose(_ -> send(stripe, loans));
     Promise<Void> gone = Promise.promise();
     inFlight.add(gone.future());
     Future.all(summed, sent)
         .onComplete(result -> {
           inFlight.remove(gone.future());
           if (result.failed()) {
+            // One of the two may still be at work on the blocks.
             abort(Failure.from(result.cause()));
+          } else {
+            loans.forEach(Loan::close);
           }
           gone.handle(result.mapEmpty());
         });
   }
 
-  private Future<Void> send(Stripe stripe) {
+  private Future<Void> send(Stripe stripe, List<Loan> loans) {
+    IntFunction<Buffer> block =
+        index -> loans.get(index).share(ByteBuffer.wrap(stripe.blocks()[index]));
     if (oneBlockEach != null) {
-      for (var block : stripe.blocks()) {
-        oneBlockEach.add(Bytes.of(block));
-      }
+      IntStream.range(0, loans.size()).mapToObj(block).forEach(oneBlockEach::add);
       return Future.succeededFuture();
     }
-    return shards.send(index -> Bytes.of(stripe.blocks()[index]));
+    return shards.send(block);
   }
 
   @Override

@@ -8,7 +8,7 @@ import io.kintsugi.contract.Segment;
 import io.kintsugi.format.Striping;
 import io.kintsugi.kernel.BlobSource;
 import io.kintsugi.kernel.Blobs;
-import io.kintsugi.kernel.Bytes;
+import io.kintsugi.kernel.BlockPool;
 import io.kintsugi.kernel.Failure;
 import io.kintsugi.kernel.FailureCode;
 import io.kintsugi.kernel.World;
@@ -138,7 +138,7 @@ final class ShardFeed {
       }
       int blockBytes = striping.blockBytes(next);
       if (filling == null && bytes.length() - at >= blockBytes) {
-        hand(Bytes.array(bytes, at, at + blockBytes));
+        hand(BlockPool.takeOver(bytes, at, at + blockBytes));
         at += blockBytes;
         continue;
       }

@@ -4,7 +4,7 @@ import io.kintsugi.erasure.Codec;
 import io.kintsugi.format.Block;
 import io.kintsugi.format.Striping;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.kernel.Bytes;
+import io.kintsugi.kernel.BlockPool;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,7 +32,7 @@ record StripeDecoder(WriteId writeId, Striping striping, int stripe, int from, i
   }
 
   sealed interface Outcome {
-    /// The wanted bytes, in order.
+    /// The wanted bytes, in order; the blocks that were read are lent on in them.
     record Good(List<Buffer> pieces) implements Outcome {}
 
     /// These blocks are not what they should be; nothing was made of any.
@@ -89,7 +89,7 @@ record StripeDecoder(WriteId writeId, Striping striping, int stripe, int from, i
             .toArray();
     if (missing.length > 0) {
       for (int index : missing) {
-        shards[index] = new byte[Striping.HEAD_BYTES + cellBytes];
+        shards[index] = BlockPool.take(Striping.HEAD_BYTES + cellBytes);
       }
       int[] sources = reads.stream().mapToInt(Read::index).toArray();
       Codec.of(geometry.k(), geometry.m())
@@ -104,7 +104,7 @@ record StripeDecoder(WriteId writeId, Striping striping, int stripe, int from, i
     for (int at = from; at < to; ) {
       int inCell = at % cellBytes;
       int length = Math.min(to - at, cellBytes - inCell);
-      pieces.add(Bytes.of(shards[at / cellBytes], Striping.HEAD_BYTES + inCell, length));
+      pieces.add(BlockPool.lend(shards[at / cellBytes], Striping.HEAD_BYTES + inCell, length));
       at += length;
     }
     return pieces;

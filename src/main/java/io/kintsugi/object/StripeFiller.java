@@ -1,7 +1,9 @@
 package io.kintsugi.object;
 
 import io.kintsugi.format.Striping;
+import io.kintsugi.kernel.BlockPool;
 import io.vertx.core.buffer.Buffer;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /// Cuts the bytes of a segment, as they come, into stripes.
@@ -54,7 +56,12 @@ final class StripeFiller {
 
   private Stripe begin() {
     int cellBytes = striping.cellBytes(number);
-    var blocks = new byte[striping.geometry().n()][Striping.HEAD_BYTES + cellBytes];
+    var blocks = new byte[striping.geometry().n()][];
+    Arrays.setAll(blocks, _ -> BlockPool.take(Striping.HEAD_BYTES + cellBytes));
+    for (int cell = 0; cell < striping.geometry().k(); cell++) {
+      int padding = Striping.HEAD_BYTES + striping.dataBytes(number, cell);
+      Arrays.fill(blocks[cell], padding, blocks[cell].length, (byte) 0);
+    }
     var stripe = new Stripe(number, cellBytes, blocks);
     current = stripe;
     return stripe;

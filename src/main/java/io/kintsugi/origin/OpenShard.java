@@ -6,9 +6,10 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.Fault;
 import io.kintsugi.format.PackName;
 import io.kintsugi.format.PackRecord;
-import io.kintsugi.kernel.Bytes;
+import io.kintsugi.kernel.BlockPool;
 import io.kintsugi.kernel.Failure;
 import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.kernel.Loan;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.nio.ByteBuffer;
@@ -22,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 /// @param release to be called once, on the verticle's context, when nobody reads any more
 record OpenShard(Driver.Reading file, long sizeBytes, List<Buffer> ahead, Runnable release) {
   /// What is read into one array, and handed on by itself.
-  static final int PIECE_BYTES = 256 * 1024;
+  static final int PIECE_BYTES = BlockPool.BLOCK_BYTES;
 
   private record Found(
       Driver.Reading file, Driver.Reading shard, long sizeBytes, List<Buffer> ahead) {
@@ -119,18 +120,34 @@ record OpenShard(Driver.Reading file, long sizeBytes, List<Buffer> ahead, Runnab
 
   private static List<Buffer> read(Driver.Reading file, long offset, int lengthBytes)
       throws DriverException {
+    var lent = lengthBytes > PIECE_BYTES ? file.lend(offset, lengthBytes) : null;
+    if (lent != null) {
+      return pieces(lent);
+    }
     var arrays = new ArrayList<byte[]>();
     for (int at = 0; at < lengthBytes; at += PIECE_BYTES) {
-      arrays.add(new byte[Math.min(PIECE_BYTES, lengthBytes - at)]);
+      arrays.add(BlockPool.take(Math.min(PIECE_BYTES, lengthBytes - at)));
     }
     long left = file.read(arrays.stream().map(ByteBuffer::wrap).toList(), offset);
     var pieces = new ArrayList<Buffer>();
     for (var array : arrays) {
       int read = (int) Math.min(left, array.length);
-      pieces.add(Bytes.of(array, 0, read));
+      pieces.add(BlockPool.lend(array, 0, read));
       left -= read;
       if (read < array.length) {
         break;
+      }
+    }
+    return pieces;
+  }
+
+  /// Where the file has ended there is one piece, an empty one.
+  private static List<Buffer> pieces(Driver.Lent lent) {
+    int length = lent.bytes().remaining();
+    var pieces = new ArrayList<Buffer>();
+    try (var loan = new Loan(lent.giveBack())) {
+      for (int at = 0; at == 0 || at < length; at += PIECE_BYTES) {
+        pieces.add(loan.share(lent.bytes().slice(at, Math.min(PIECE_BYTES, length - at))));
       }
     }
     return pieces;

@@ -12,6 +12,7 @@ import io.kintsugi.format.Names.ShardName;
 import io.kintsugi.format.ShardChecker;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.ShardReport;
+import io.kintsugi.format.Striping;
 import io.kintsugi.kernel.Failure;
 import io.kintsugi.kernel.FailureCode;
 import io.vertx.core.Future;
@@ -19,12 +20,16 @@ import io.vertx.core.Promise;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 
 /// A look at one shard where it lies. It holds one window of its bytes, and no thread while it
 /// waits for its pace.
 final class ShardLook {
   private static final byte[] NOTHING = new byte[0];
+
+  /// What is read at once where that is quicker.
+  private static final int LARGE_BYTES = 2 << 20;
 
   private final Origin origin;
   private final ShardName name;
@@ -36,9 +41,6 @@ final class ShardLook {
   private ShardChecker checker;
   private @Nullable ShardHeader told;
   private byte[] window = NOTHING;
-  private long windowOffset;
-  private int windowAsked;
-  private int windowBytes;
   private long readBytes;
   private boolean expected;
 
@@ -166,24 +168,54 @@ final class ShardLook {
       checked.complete(checker.report());
       return;
     }
-    int length =
-        depth == Depth.NORMAL
-            ? want.length()
-            : (int) Math.max(want.length(), Math.min(Windows.BYTES, sizeBytes - want.offset()));
+    expect(want.offset());
+    (shard.file().favoursLargePieces() ? inPlace(want) : throughWindow(want))
+        .compose(this::rest)
+        .onSuccess(_ -> step(checked))
+        .onFailure(checked::fail);
+  }
+
+  /// How much is read for a want: whole blocks that follow it too, up to so many bytes.
+  private int length(ShardChecker.Want want, int mostBytes) {
+    long left = sizeBytes - want.offset();
+    int head = want.offset() == 0 ? Striping.FILE_HEADER_BYTES : 0;
+    int whole = mostBytes - (mostBytes - head) % Striping.BLOCK_BYTES;
+    return depth == Depth.NORMAL
+        ? want.length()
+        : (int) Math.max(want.length(), left <= mostBytes ? left : whole);
+  }
+
+  /// The thread that reads judges the bytes where the disk has put them.
+  ///
+  /// @return how many were read
+  private Future<Integer> inPlace(ShardChecker.Want want) {
+    int length = length(want, LARGE_BYTES);
+    return origin
+        .run(() -> {
+          var lent = shard.file().lend(want.offset(), length);
+          if (lent == null) {
+            return OptionalInt.empty();
+          }
+          try {
+            return OptionalInt.of(judge(lent.bytes(), want.offset(), length));
+          } finally {
+            lent.giveBack().run();
+          }
+        })
+        .compose(read -> {
+          readBytes += read.orElse(0);
+          return read.isEmpty() ? throughWindow(want) : Future.succeededFuture(read.getAsInt());
+        });
+  }
+
+  private Future<Integer> throughWindow(ShardChecker.Want want) {
+    int length = length(want, Windows.BYTES);
     if (window.length < length) {
       window = origin.windows.take(length);
     }
-    expect(want.offset());
-    readInto(window, want.offset(), length)
-        .compose(bytes -> {
-          windowBytes = bytes;
-          windowOffset = want.offset();
-          windowAsked = length;
-          return origin.world().compute(this::judge);
-        })
-        .compose(_ -> rest())
-        .onSuccess(_ -> step(checked))
-        .onFailure(checked::fail);
+    return readInto(window, want.offset(), length)
+        .map(read -> ByteBuffer.wrap(window, 0, read))
+        .compose(bytes -> origin.world().compute(() -> judge(bytes, want.offset(), length)));
   }
 
   /// After the header and what came with it all windows follow each other.
@@ -195,7 +227,8 @@ final class ShardLook {
   }
 
   /// Hands over all that the window holds, and what the file has not; runs off the event loop.
-  private boolean judge() {
+  private int judge(ByteBuffer bytes, long windowOffset, int windowAsked) {
+    int windowBytes = bytes.remaining();
     long end = windowOffset + windowBytes;
     // A file that became shorter while it was looked at ends here too.
     boolean atEnd = end >= sizeBytes || windowBytes < windowAsked;
@@ -203,16 +236,16 @@ final class ShardLook {
     while (want != null && (want.offset() + want.length() <= end || atEnd)) {
       long from = want.offset() - windowOffset;
       int have = (int) Math.max(0, Math.min(want.length(), end - want.offset()));
-      checker.accept(window, (int) Math.min(from, windowBytes), have);
+      checker.accept(bytes.slice((int) Math.min(from, windowBytes), have));
       want = checker.next();
       if (want != null && want.offset() < windowOffset) {
         throw new IllegalStateException("wants do not rise");
       }
     }
-    return true;
+    return windowBytes;
   }
 
-  private Future<Void> rest() {
+  private Future<Void> rest(int windowBytes) {
     long delay = pace.delayMillis(windowBytes, origin.world().nanos());
     if (delay <= 0) {
       return Future.succeededFuture();

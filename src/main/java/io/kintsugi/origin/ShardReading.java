@@ -6,6 +6,7 @@ import io.kintsugi.format.Names;
 import io.kintsugi.kernel.BlobSink;
 import io.kintsugi.kernel.Failure;
 import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.kernel.Loan;
 import io.kintsugi.origin.OpenShard.Ahead;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
@@ -147,6 +148,9 @@ final class ShardReading {
         .onComplete(read -> {
           reading = false;
           if (ended) {
+            if (read.succeeded()) {
+              read.result().forEach(Loan::giveBack);
+            }
             shard.release().run();
           } else if (read.succeeded()) {
             send(read.result());

@@ -12,6 +12,7 @@ import io.kintsugi.kernel.Bytes;
 import io.kintsugi.kernel.CrashPoint;
 import io.kintsugi.kernel.Failure;
 import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.kernel.Loan;
 import io.kintsugi.kernel.Retries;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -174,6 +175,7 @@ final class ShardWriting {
   private void write(List<Buffer> bytes) throws DriverException {
     for (var some : bytes) {
       file.write(Bytes.view(some));
+      Loan.giveBack(some);
       CrashPoint.SHARD_BEGUN.pass();
     }
   }

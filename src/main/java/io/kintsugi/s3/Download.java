@@ -3,6 +3,7 @@ package io.kintsugi.s3;
 import io.kintsugi.kernel.BlobSource;
 import io.kintsugi.kernel.Failure;
 import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.kernel.Loan;
 import io.vertx.core.buffer.Buffer;
 import java.util.Map;
 
@@ -60,7 +61,7 @@ final class Download {
       breakOff("more bytes came than were announced");
       return;
     }
-    exchange.response().write(bytes);
+    exchange.response().write(bytes).onSuccess(_ -> Loan.giveBack(bytes));
     if (exchange.response().writeQueueFull()) {
       source.pause();
       exchange.activity().theirs();

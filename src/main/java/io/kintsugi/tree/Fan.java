@@ -4,6 +4,7 @@ import io.kintsugi.kernel.BlobSource;
 import io.kintsugi.kernel.Bytes;
 import io.kintsugi.kernel.Failure;
 import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.kernel.Loan;
 import io.kintsugi.kernel.World;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -96,6 +97,7 @@ final class Fan {
       fail(Failure.of(FailureCode.INVALID_REQUEST, "more bytes came than were announced"));
       return;
     }
+    Loan.keep(bytes);
     for (var draft : List.copyOf(live)) {
       draft.sink().write(bytes).onFailure(cause -> drop(draft, Failure.from(cause)));
     }

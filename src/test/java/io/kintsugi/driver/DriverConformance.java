@@ -73,6 +73,26 @@ abstract class DriverConformance extends AssemblingConformance {
   }
 
   @Test
+  void aBufferThatWasWrittenMayBeFilledAnewAtOnce() throws Exception {
+    driver.createRoot();
+    driver.createFolder("objects");
+    var block = new byte[256 * 1024];
+    var all = new byte[4 * block.length];
+    new Random(3).nextBytes(all);
+
+    try (var file = driver.createNew("objects/0a1/x", all.length)) {
+      for (int at = 0; at < all.length; at += block.length) {
+        System.arraycopy(all, at, block, 0, block.length);
+        file.write(ByteBuffer.wrap(block).asReadOnlyBuffer());
+        Arrays.fill(block, (byte) 0);
+      }
+      file.flush();
+    }
+
+    assertThat(driver.readSmall("objects/0a1/x", all.length)).isEqualTo(all);
+  }
+
+  @Test
   void aNameIsWrittenOnce() throws Exception {
     driver.createRoot();
     driver.createFolder("objects");

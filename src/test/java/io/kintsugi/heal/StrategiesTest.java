@@ -5,8 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.contract.Evidence;
 import io.kintsugi.contract.Layout;
 import io.kintsugi.contract.Location;
+import io.vertx.core.buffer.Buffer;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -64,7 +67,7 @@ class StrategiesTest {
     var header = FooterSearch.header(stored.segment(), 0);
     assertThat(header.blocks()).isEqualTo(3);
     var sources = HealFixture.blocks(stored, first, 1, 2, 4, 5);
-    var built = Stripe.rebuild(header, first, sources, HealFixture.digests(header, 0, 3));
+    var built = Stripe.rebuild(header, first, buffers(sources), HealFixture.digests(header, 0, 3));
     assertThat(built.bad()).isEmpty();
     for (int lost : new int[] {0, 3}) {
       var blocks = HealFixture.blocks(stored, first, lost).getOrDefault(lost, List.of());
@@ -79,8 +82,14 @@ class StrategiesTest {
     var header = FooterSearch.header(stored.segment(), 0);
     var sources = HealFixture.blocks(stored, 0, 0, 1, 2, 3);
     sources.getOrDefault(2, List.of()).get(wrong)[100] ^= 1;
-    var built = Stripe.rebuild(header, 0, sources, HealFixture.digests(header, 5));
+    var built = Stripe.rebuild(header, 0, buffers(sources), HealFixture.digests(header, 5));
     assertThat(built.bad()).containsExactly(2);
     assertThat(built.blocks()).isEmpty();
+  }
+
+  private static Map<Integer, List<Buffer>> buffers(Map<Integer, List<byte[]>> blocks) {
+    var buffers = new HashMap<Integer, List<Buffer>>();
+    blocks.forEach((index, all) -> buffers.put(index, all.stream().map(Buffer::buffer).toList()));
+    return buffers;
   }
 }

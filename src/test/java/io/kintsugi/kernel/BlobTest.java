@@ -146,6 +146,21 @@ class BlobTest {
     noneOpen();
   }
 
+  /// Another stream may carry the same buffer.
+  @Test
+  void aStreamThatFailsGivesBackNothingThatWasLent() {
+    var sink = offer();
+    var source = accept(sink);
+    var lent = BlockPool.lend(new byte[BlockPool.BLOCK_BYTES], 0, 1);
+    result(left.on(() -> sink.write(lent)));
+    left.run(() -> sink.abort(enough));
+    var failed = Promise.<Throwable>promise();
+    right.run(() -> source.exceptionHandler(failed::complete));
+    result(failed.future());
+
+    assertThat(Loan.keep(lent)).as("it is still lent").isTrue();
+  }
+
   @Test
   void bytesWaitForALateHandlerAndTheWriterSeesAFullQueue() {
     var sink = offer();

@@ -1,5 +1,6 @@
 package io.kintsugi.node;
 
+import io.kintsugi.kernel.BlockPool;
 import io.kintsugi.kernel.CrashPoint;
 import io.kintsugi.sql.TestPostgres;
 import java.io.BufferedReader;
@@ -126,6 +127,7 @@ public final class RunningNode implements AutoCloseable {
     command.addAll(
         List.of(
             "-Xmx512m",
+            "-ea:" + BlockPool.class.getName(),
             "--enable-native-access=ALL-UNNAMED",
             "--sun-misc-unsafe-memory-access=allow"));
     command.addAll(NodeClasses.words());
@@ -269,6 +271,11 @@ public final class RunningNode implements AutoCloseable {
   void restart() {
     process = launch();
     awaitReady();
+  }
+
+  /// Starts it again, and does not wait for it.
+  void beginRestart() {
+    process = launch();
   }
 
   /// Starts it again, to kill itself at a point; false if it came there before it served.
