@@ -2,6 +2,7 @@ package io.kintsugi;
 
 import io.kintsugi.kernel.CrashPoint;
 import io.kintsugi.kernel.LogSetup;
+import io.vertx.core.Promise;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
@@ -91,10 +92,11 @@ public final class Main {
         .ifPresent(point -> LoggerFactory.getLogger(Main.class).warn("to be killed at {}", point));
     // Before the start, so that one who breaks that off leaves no PostgreSQL behind.
     var started = new CompletableFuture<Node>();
-    Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(started), "stop"));
+    var calledOff = Promise.<Void>promise();
+    Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(started, calledOff), "stop"));
     Node node;
     try {
-      node = Node.start(config);
+      node = Node.start(config, calledOff.future());
       started.complete(node);
     } catch (RuntimeException | Error e) {
       started.completeExceptionally(e);
@@ -113,8 +115,9 @@ public final class Main {
     new CountDownLatch(1).await();
   }
 
-  /// A start under way is let come to its end; one that failed has cleaned up after itself.
-  private static void stop(CompletableFuture<Node> started) {
+  /// A start under way is called off; one that failed has cleaned up after itself.
+  private static void stop(CompletableFuture<Node> started, Promise<Void> calledOff) {
+    calledOff.complete();
     try {
       started.get(START_SECONDS, TimeUnit.SECONDS).stop();
     } catch (ExecutionException | TimeoutException e) {

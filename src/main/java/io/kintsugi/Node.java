@@ -9,6 +9,7 @@ import io.kintsugi.sql.DataLock;
 import io.kintsugi.sql.PgServer;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
 import io.vertx.core.json.JsonArray;
@@ -62,7 +63,9 @@ final class Node {
 
   /// Starts everything; blocks until it serves. Fails with [StartRefused] or a typed failure of the
   /// part that would not start, having stopped what had.
-  static Node start(NodeConfig config) {
+  ///
+  /// @param calledOff once that is done, no verticle is waited for any more, and the start fails
+  static Node start(NodeConfig config, Future<Void> calledOff) {
     var placement = Placement.read(config.verticles());
     makeDirectory(config.data());
     boolean embedded = config.postgres() == null;
@@ -77,7 +80,7 @@ final class Node {
         postgres.keepAlive();
       }
       node = new Node(config, lock, postgres, Vertx.vertx(vertxOptions()));
-      node.deployAll(placement);
+      node.deployAll(placement, calledOff);
       // In the background, and not before it serves: the scalar kernel will do until then.
       Kernels.warmUp();
       return node;
@@ -141,7 +144,7 @@ final class Node {
         .isEmpty();
   }
 
-  private void deployAll(Placement placement) {
+  private void deployAll(Placement placement, Future<Void> calledOff) {
     journalled = placement.entries().stream().anyMatch(entry -> entry.name().equals("journal"));
     publishStates(false);
     if (PrivateFile.isOpenToOthers(keyFile(config))) {
@@ -152,24 +155,30 @@ final class Node {
       if (!entry.name().equals("catalog")) {
         provideKey();
       }
-      deploy(entry);
+      deploy(entry, calledOff);
     }
     publishStates(true);
   }
 
-  private void deploy(Placement.Entry entry) {
+  private void deploy(Placement.Entry entry, Future<Void> calledOff) {
     var options =
         new DeploymentOptions()
             .setInstances(entry.instances())
             .setThreadingModel(entry.threading())
             .setConfig(configFor(entry));
     try {
-      var id = awaited(entry.name(), vertx.deployVerticle(entry.type(), options), PATIENCE);
+      var deploying = Promise.<String>promise();
+      calledOff.onSuccess(_ -> deploying.tryFail(new StartRefused("the node was told to stop")));
+      vertx
+          .deployVerticle(entry.type(), options)
+          .onSuccess(deploying::tryComplete)
+          .onFailure(deploying::tryFail);
+      var id = awaited(entry.name(), deploying.future(), PATIENCE);
       deployed.push(new Deployed(entry.name(), id));
       remember(entry, "deployed");
     } catch (RuntimeException e) {
       remember(entry, "failed");
-      if (entry.required()) {
+      if (entry.required() || calledOff.isComplete()) {
         throw new StartRefused(
             "verticle " + entry.name() + " does not start: " + e.getMessage(), e);
       }
