@@ -27,7 +27,7 @@
     <test.forks>2</test.forks>
     <it.excluded>long</it.excluded>
     <it.forks>2</it.forks>
-    <jvm.flags>--add-modules=jdk.incubator.vector --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</jvm.flags>
+    <jvm.flags>@bin/compiler.options --add-modules=jdk.incubator.vector --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</jvm.flags>
   </properties>
 
   <dependencyManagement>
@@ -107,6 +107,10 @@
             <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
             <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
             <arg>-J-Xmx1g</arg>
+            <!-- A build is over before the optimizing compiler has paid for itself. -->
+            <arg>-J-XX:TieredStopAtLevel=1</arg>
+            <arg>-J-XX:ReservedCodeCacheSize=160m</arg>
+            <arg>-J-XX:+UseParallelGC</arg>
             <arg>--add-modules=jdk.incubator.vector</arg>
             <arg>-Xlint:all,-processing,-serial,-classfile,-requires-automatic,-module,-incubating</arg>
             <arg>-Werror</arg>
