@@ -14,6 +14,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -93,6 +94,7 @@ class OriginsComeAndGoIT {
 
   @Test
   @DisplayName("C6: an origin comes and another goes under load, and nothing is lost or short")
+  @Tag("long")
   void originsComeAndGoUnderLoad() throws Exception {
     try (var node = RunningNode.start(data);
         var store = new Store(node.s3Url())) {

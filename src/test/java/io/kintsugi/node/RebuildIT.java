@@ -14,6 +14,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -82,6 +83,7 @@ class RebuildIT {
 
   @Test
   @DisplayName("G1: small objects of the last moment, of which only packs tell, are back")
+  @Tag("long")
   void whatOnlyPacksTellOfIsBack() throws Exception {
     try (var node = RunningNode.start(data)) {
       var load = RebuildLoad.runSmallPuts(node, LOAD);
