@@ -113,7 +113,7 @@ final class BenchNode implements AutoCloseable {
       if (!status.equals("Started") && !status.equals("Scanning")) {
         throw new IllegalStateException("the scan ended: " + scan);
       }
-      TimeUnit.MILLISECONDS.sleep(100);
+      TimeUnit.MILLISECONDS.sleep(20);
     }
   }
 
