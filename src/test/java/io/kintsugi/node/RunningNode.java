@@ -33,7 +33,10 @@ public final class RunningNode implements AutoCloseable {
   private static final long START_SECONDS = 180;
   private static final int LOG_LINES = 200;
   private static final List<String> QUICK = List.of("-XX:TieredStopAtLevel=1");
-  private static final List<String> PRODUCT = List.of("--add-modules=jdk.incubator.vector");
+  private static final List<String> PRODUCT =
+      List.of(
+          "--add-modules=jdk.incubator.vector",
+          "@" + Path.of("bin/compiler.options").toAbsolutePath());
 
   /// Also those that have ended, until the next one starts: a test that fails closes its nodes
   /// before anybody asks what they said.
