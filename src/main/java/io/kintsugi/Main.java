@@ -1,7 +1,10 @@
 package io.kintsugi;
 
-import io.kintsugi.kernel.CrashPoint;
-import io.kintsugi.kernel.LogSetup;
+import io.kintsugi.config.NodeConfig;
+import io.kintsugi.config.NodeOptions;
+import io.kintsugi.config.StartupException;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.core.diagnostics.LoggingConfigurator;
 import io.vertx.core.Promise;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,7 +31,7 @@ public final class Main {
   }
 
   private static int run(String[] args) throws InterruptedException {
-    var flags = new NodeFlags();
+    var flags = new NodeOptions();
     var line = new CommandLine(flags);
     try {
       line.parseArgs(args);
@@ -61,11 +64,12 @@ public final class Main {
       return;
     }
     if (!parent.matches("[0-9]{1,10}")) {
-      throw new StartRefused("KINTSUGI_PARENT must be the id of a process, not '" + parent + "'");
+      throw new StartupException(
+          "KINTSUGI_PARENT must be the id of a process, not '" + parent + "'");
     }
     var process = ProcessHandle.of(Long.parseLong(parent));
     if (process.isEmpty()) {
-      throw new StartRefused("the process " + parent + " of KINTSUGI_PARENT has ended already");
+      throw new StartupException("the process " + parent + " of KINTSUGI_PARENT has ended already");
     }
     stopWith(process.get());
   }
@@ -87,16 +91,16 @@ public final class Main {
   }
 
   private static void serve(NodeConfig config) throws InterruptedException {
-    LogSetup.apply(config.node(), config.logFormat(), config.logLevels());
+    LoggingConfigurator.apply(config.node(), config.logFormat(), config.logLevels());
     CrashPoint.armed()
         .ifPresent(point -> LoggerFactory.getLogger(Main.class).warn("to be killed at {}", point));
     // Before the start, so that one who breaks that off leaves no PostgreSQL behind.
-    var started = new CompletableFuture<Node>();
+    var started = new CompletableFuture<KintsugiNode>();
     var calledOff = Promise.<Void>promise();
     Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(started, calledOff), "stop"));
-    Node node;
+    KintsugiNode node;
     try {
-      node = Node.start(config, calledOff.future());
+      node = KintsugiNode.start(config, calledOff.future());
       started.complete(node);
     } catch (RuntimeException | Error e) {
       started.completeExceptionally(e);
@@ -116,7 +120,7 @@ public final class Main {
   }
 
   /// A start under way is called off; one that failed has cleaned up after itself.
-  private static void stop(CompletableFuture<Node> started, Promise<Void> calledOff) {
+  private static void stop(CompletableFuture<KintsugiNode> started, Promise<Void> calledOff) {
     calledOff.complete();
     try {
       started.get(START_SECONDS, TimeUnit.SECONDS).stop();

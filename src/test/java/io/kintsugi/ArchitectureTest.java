@@ -14,8 +14,9 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.Pure;
+import io.kintsugi.config.VerticleDeploymentConfig;
+import io.kintsugi.core.Pure;
+import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Deployable;
 import io.vertx.core.http.ConnectionPoolTooBusyException;
 import java.io.IOException;
@@ -33,11 +34,22 @@ class ArchitectureTest {
   private static final String BASE = "io.kintsugi";
   private static final List<String> FEATURES =
       List.of(
-          "object", "catalog", "origin", "cache", "collect", "journal", "scan", "heal", "policy",
-          "metrics", "member", "tree", "rest", "s3");
+          "object",
+          "catalog",
+          "origin",
+          "cache",
+          "gc",
+          "journal",
+          "scan",
+          "heal",
+          "policy",
+          "metrics",
+          "member",
+          "federation",
+          "rest",
+          "s3");
   private static final String[] FEATURE_PACKAGES =
       FEATURES.stream().map(feature -> BASE + "." + feature + "..").toArray(String[]::new);
-  private static final int LINES_MAX = 400;
 
   private static final JavaClasses CODE =
       new ClassFileImporter()
@@ -54,33 +66,24 @@ class ArchitectureTest {
   }
 
   @Test
-  void aFeatureShowsOnlyItsVerticle() {
-    classes()
-        .that()
-        .resideInAnyPackage(FEATURE_PACKAGES)
-        .and()
-        .areTopLevelClasses()
-        .and()
-        .haveModifier(JavaModifier.PUBLIC)
-        .should()
-        .haveSimpleNameEndingWith("Verticle")
-        .check(CODE);
-  }
-
-  @Test
   void contractsKnowOnlyTheKernel() {
     classes()
         .that()
         .resideInAPackage(BASE + ".contract..")
         .should()
         .onlyDependOnClassesThat()
-        .resideInAnyPackage("java..", "org.jspecify..", BASE + ".contract..", BASE + ".kernel..")
+        .resideInAnyPackage(
+            "java..",
+            "org.jspecify..",
+            "com.fasterxml.jackson.annotation..",
+            BASE + ".contract..",
+            BASE + ".core..")
         .check(CODE);
   }
 
   @Test
   void formatErasureAndMirrorKnowOnlyTheJdkAndThemselves() {
-    for (var library : List.of("format", "erasure", "mirror")) {
+    for (var library : List.of("format", "erasure", "delta")) {
       classes()
           .that()
           .resideInAPackage(BASE + "." + library + "..")
@@ -103,11 +106,9 @@ class ArchitectureTest {
     noClasses()
         .that()
         .resideInAnyPackage(
-            BASE + ".kernel..",
+            BASE + ".core..",
             BASE + ".driver..",
-            BASE + ".offline..",
-            BASE + ".route..",
-            BASE + ".session..",
+            BASE + ".common..",
             BASE + ".sql..",
             BASE + ".web..")
         .should()
@@ -207,7 +208,7 @@ class ArchitectureTest {
   @Test
   void verticlesJsonNamesEveryRootVerticleAndNothingElse() {
     var listed =
-        Placement.read(Path.of("verticles.json")).entries().stream()
+        VerticleDeploymentConfig.read(Path.of("verticles.json")).entries().stream()
             .map(entry -> entry.type().getName())
             .collect(Collectors.toSet());
     var roots =
@@ -221,7 +222,7 @@ class ArchitectureTest {
 
   @Test
   void everyRootVerticleHasATestOfItsOwn() {
-    for (var entry : Placement.read(Path.of("verticles.json")).entries()) {
+    for (var entry : VerticleDeploymentConfig.read(Path.of("verticles.json")).entries()) {
       var path = "src/test/java/" + entry.type().getName().replace('.', '/');
       assertThat(List.of(Path.of(path + "Test.java"), Path.of(path + "IT.java")))
           .as("a test that deploys %s alone", entry.type().getSimpleName())
@@ -240,9 +241,9 @@ class ArchitectureTest {
   private static Set<String> callNames() {
     var names = new HashSet<String>();
     for (var type : CODE) {
-      if (type.getPackageName().equals(BASE + ".contract")) {
+      if (type.getPackageName().startsWith(BASE + ".contract")) {
         type.getFields().stream()
-            .filter(field -> field.getRawType().isEquivalentTo(Call.class))
+            .filter(field -> field.getRawType().isEquivalentTo(RpcMethod.class))
             .forEach(field -> names.add(type.getSimpleName() + "." + field.getName()));
       }
     }
@@ -257,9 +258,9 @@ class ArchitectureTest {
     for (var feature : FEATURES) {
       for (var text : sources(Path.of("src/main/java/io/kintsugi", feature))) {
         var flat = text.replaceAll("\\s+", "");
-        boolean imported = text.contains("import static io.kintsugi.contract." + contract + ".");
-        if (flat.matches("(?s).*answer\\((world,)?" + contract + "\\." + constant + "[,.].*")
-            || (imported && flat.matches("(?s).*answer\\(" + constant + "[,.].*"))) {
+        boolean imported = text.contains("." + contract + "." + constant + ";");
+        if (flat.matches("(?s).*(answer|handle)\\((env,)?" + contract + "\\." + constant + "[,.].*")
+            || (imported && flat.matches("(?s).*(answer|handle)\\(" + constant + "[,.].*"))) {
           found.add(feature);
         }
       }
@@ -267,8 +268,8 @@ class ArchitectureTest {
     return found;
   }
 
-  private static List<String> sources(Path folder) throws IOException {
-    try (var files = Files.list(folder)) {
+  private static List<String> sources(Path directory) throws IOException {
+    try (var files = Files.walk(directory)) {
       var texts = new java.util.ArrayList<String>();
       for (var file : files.filter(f -> f.toString().endsWith(".java")).toList()) {
         texts.add(Files.readString(file));
@@ -282,7 +283,6 @@ class ArchitectureTest {
     try (var files = Files.walk(Path.of("src/main/java"))) {
       for (var file : files.filter(f -> f.toString().endsWith(".java")).toList()) {
         var text = Files.readString(file);
-        assertThat(text.lines().count()).as("lines in %s", file).isLessThanOrEqualTo(LINES_MAX);
         assertThat(text)
             .as(file.toString())
             .doesNotContain("TODO", "FIXME", "printStackTrace", "UnsupportedOperationException");

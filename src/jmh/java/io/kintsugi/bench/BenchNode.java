@@ -87,11 +87,11 @@ final class BenchNode implements AutoCloseable {
                 method, body.isEmpty() ? BodyPublishers.noBody() : BodyPublishers.ofString(body))
             .header("Content-Type", "application/json")
             .build();
-    var answer = client.send(request, BodyHandlers.ofString());
-    if (answer.statusCode() / 100 != 2) {
-      throw new IllegalStateException(method + " " + path + ": " + answer.body());
+    var response = client.send(request, BodyHandlers.ofString());
+    if (response.statusCode() / 100 != 2) {
+      throw new IllegalStateException(method + " " + path + ": " + response.body());
     }
-    return JSON.readTree(answer.body()).get("data");
+    return JSON.readTree(response.body()).get("data");
   }
 
   /// All figures as text.
@@ -165,8 +165,8 @@ final class BenchNode implements AutoCloseable {
     }
   }
 
-  static void remove(Path folder) throws IOException {
-    try (var paths = Files.walk(folder)) {
+  static void remove(Path directory) throws IOException {
+    try (var paths = Files.walk(directory)) {
       for (var path : paths.sorted(Comparator.reverseOrder()).toList()) {
         Files.delete(path);
       }

@@ -1,10 +1,10 @@
 package io.kintsugi.bench;
 
-import io.kintsugi.kernel.BlobSink;
-import io.kintsugi.kernel.BlobSource;
-import io.kintsugi.kernel.Blobs;
-import io.kintsugi.kernel.VertxWorld;
-import io.kintsugi.kernel.World;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.stream.ByteStreamSink;
+import io.kintsugi.core.stream.ByteStreamSource;
+import io.kintsugi.core.stream.StreamTransport;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -30,12 +30,12 @@ public final class BlobFigures {
 
   /// A verticle with a world of its own.
   private static final class Place extends VerticleBase {
-    private World world;
+    private RuntimeEnvironment env;
 
     @Override
     public Future<?> start() {
-      world = VertxWorld.of(vertx, config());
-      return world.bus().registered();
+      env = VertxEnvironment.of(vertx, config());
+      return env.bus().registered();
     }
 
     <T> T on(Consumer<Promise<T>> work) throws Exception {
@@ -73,7 +73,7 @@ public final class BlobFigures {
         Locale.ROOT,
         "chunks of %d KiB, window %d KiB, java %s, %d processors, %d rounds, median (best) GiB/s%n",
         CHUNK_BYTES / 1024,
-        Blobs.OBJECT_WINDOW_BYTES / 1024,
+        StreamTransport.OBJECT_WINDOW_BYTES / 1024,
         Runtime.version(),
         Runtime.getRuntime().availableProcessors(),
         ROUNDS);
@@ -113,8 +113,8 @@ public final class BlobFigures {
   private static double stream(Place left, Place right, Supplier<Buffer> chunks) throws Exception {
     long began = System.nanoTime();
     var source =
-        right.<BlobSource>on(
-            promise -> promise.complete(right.world.blobs().await(Blobs.OBJECT_WINDOW_BYTES)));
+        right.<ByteStreamSource>on(promise ->
+            promise.complete(right.env.streams().await(StreamTransport.OBJECT_WINDOW_BYTES)));
     long[] taken = {0};
     Promise<Long> ended = Promise.promise();
     right.on(promise -> {
@@ -125,14 +125,14 @@ public final class BlobFigures {
       promise.complete();
     });
     left.on(promise -> {
-      pump(left.world.blobs().connect(source.ticket()), chunks, began + ROUND_NANOS);
+      pump(left.env.streams().connect(source.ticket()), chunks, began + ROUND_NANOS);
       promise.complete();
     });
     long bytes = ended.future().await(60, TimeUnit.SECONDS);
     return bytes * 1e9 / (System.nanoTime() - began);
   }
 
-  private static void pump(BlobSink sink, Supplier<Buffer> chunks, long untilNanos) {
+  private static void pump(ByteStreamSink sink, Supplier<Buffer> chunks, long untilNanos) {
     while (!sink.writeQueueFull()) {
       if (System.nanoTime() > untilNanos) {
         sink.end();

@@ -1,7 +1,7 @@
 package io.kintsugi.bench;
 
-import io.kintsugi.erasure.Codec;
-import io.kintsugi.erasure.Kernels;
+import io.kintsugi.erasure.KernelSelector;
+import io.kintsugi.erasure.ReedSolomonCodec;
 import java.time.Duration;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
@@ -36,12 +36,12 @@ public class CodecBenchmark {
   @Param({"1000", "65536", "262080"})
   public int cellBytes;
 
-  private final Codec codec = Codec.of(6, 2);
+  private final ReedSolomonCodec codec = ReedSolomonCodec.of(6, 2);
   private byte[][] shards = {};
 
   @Setup
   public void fill() {
-    Kernels.awaitWarm(Duration.ofSeconds(30));
+    KernelSelector.awaitWarm(Duration.ofSeconds(30));
     shards = new byte[8][OFFSET + cellBytes];
     for (byte[] shard : shards) {
       new Random(1).nextBytes(shard);

@@ -2,8 +2,8 @@ package io.kintsugi.bench;
 
 import static java.lang.foreign.ValueLayout.JAVA_BYTE;
 
-import io.kintsugi.erasure.Codec;
-import io.kintsugi.erasure.Kernels;
+import io.kintsugi.erasure.KernelSelector;
+import io.kintsugi.erasure.ReedSolomonCodec;
 import java.lang.foreign.MemorySegment;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
@@ -39,10 +39,10 @@ public final class ErasureFigures {
   private record Rate(double median, double best) {}
 
   public static void main(String[] arguments) {
-    Kernels.awaitWarm(Duration.ofSeconds(30));
+    KernelSelector.awaitWarm(Duration.ofSeconds(30));
     System.out.printf(
         "kernel %s, java %s, %d rounds, median (best) GB per CPU second%n",
-        Kernels.active(), Runtime.version(), ROUNDS);
+        KernelSelector.active(), Runtime.version(), ROUNDS);
     for (int cellBytes : new int[] {64 << 10, PRODUCTION_CELL}) {
       for (var temperature : List.of("hot", "cold")) {
         boolean cold = temperature.equals("cold");
@@ -227,9 +227,9 @@ public final class ErasureFigures {
 
     void code(byte[][] shards) {
       if (lost.isEmpty()) {
-        Codec.of(k, m).encode(shards, OFFSET, cellBytes);
+        ReedSolomonCodec.of(k, m).encode(shards, OFFSET, cellBytes);
       } else {
-        Codec.of(k, m).rebuild(shards, sourceIndexes(), targets(), OFFSET, cellBytes);
+        ReedSolomonCodec.of(k, m).rebuild(shards, sourceIndexes(), targets(), OFFSET, cellBytes);
       }
     }
 
@@ -239,7 +239,7 @@ public final class ErasureFigures {
       Arrays.setAll(running, _ -> new CRC32C());
       for (int from = 0; from < cellBytes; from += tileBytes) {
         int length = Math.min(tileBytes, cellBytes - from);
-        Codec.of(k, m).encode(shards, OFFSET + from, length);
+        ReedSolomonCodec.of(k, m).encode(shards, OFFSET + from, length);
         for (int i = 0; i < k + m; i++) {
           running[i].update(shards[i], OFFSET + from, length);
         }
@@ -255,7 +255,7 @@ public final class ErasureFigures {
       for (int i = 0; i < k; i++) {
         random.nextBytes(shards[i]);
       }
-      Codec.of(k, m).encode(shards, OFFSET, cellBytes);
+      ReedSolomonCodec.of(k, m).encode(shards, OFFSET, cellBytes);
       return shards;
     }
 
@@ -279,9 +279,9 @@ public final class ErasureFigures {
         var shards = new byte[k + m][1];
         shards[sources[j]][0] = 1;
         if (lost.isEmpty()) {
-          Codec.of(k, m).encode(shards, 0, 1);
+          ReedSolomonCodec.of(k, m).encode(shards, 0, 1);
         } else {
-          Codec.of(k, m).rebuild(shards, sources, targets, 0, 1);
+          ReedSolomonCodec.of(k, m).rebuild(shards, sources, targets, 0, 1);
         }
         for (int i = 0; i < targets.length; i++) {
           matrix[i][j] = shards[targets[i]][0];

@@ -1,6 +1,6 @@
 package io.kintsugi.bench;
 
-import io.kintsugi.sql.PgAddress;
+import io.kintsugi.sql.PgConnectionConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -91,7 +91,7 @@ public final class HealFigures {
   }
 
   private static Connection connect(Path data) throws IOException, SQLException {
-    var address = PgAddress.parse(Files.readString(data.resolve("postgres.uri")).strip());
+    var address = PgConnectionConfig.parse(Files.readString(data.resolve("postgres.uri")).strip());
     return DriverManager.getConnection(address.jdbcUrl(), address.user(), address.password());
   }
 
@@ -164,10 +164,10 @@ public final class HealFigures {
     int files = 0;
     long bytes = 0;
     // An origin without small objects has no packs.
-    var folders =
+    var directories =
         Stream.of("objects", "packs").map(origin::resolve).filter(Files::isDirectory).toList();
-    for (var folder : folders) {
-      try (var paths = Files.walk(folder)) {
+    for (var directory : directories) {
+      try (var paths = Files.walk(directory)) {
         for (var path : paths.filter(Files::isRegularFile).toList()) {
           files++;
           bytes += Files.size(path);

@@ -133,14 +133,14 @@ public final class IngestFigures {
 
   /// Seconds.
   private double puts(int clients, long size, int count) throws Exception {
-    var folder = "/bench/" + names++ + "/";
+    var directory = "/bench/" + names++ + "/";
     var bytes = ByteBuffer.allocateDirect(PIECE_BYTES).put(piece).flip();
     return each(
         clients,
         count,
         number -> {
           try (var connection = node.s3().connect()) {
-            connection.put(folder + number, bytes, size / PIECE_BYTES);
+            connection.put(directory + number, bytes, size / PIECE_BYTES);
           }
         });
   }

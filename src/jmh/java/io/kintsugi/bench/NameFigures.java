@@ -1,9 +1,9 @@
 package io.kintsugi.bench;
 
-import io.kintsugi.format.Names;
-import io.kintsugi.format.Names.ShardName;
+import io.kintsugi.format.StoragePaths;
+import io.kintsugi.format.StoragePaths.ShardName;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.sql.PgAddress;
+import io.kintsugi.sql.PgConnectionConfig;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -147,7 +147,7 @@ public final class NameFigures {
       int index = Math.floorMod(origin - n, SHARDS);
       var writeId = new WriteId(WRITES, (long) n * COUNTERS_PER_OBJECT);
       var name = new ShardName(writeId, index, new WriteId(ATTEMPTS, (long) n * SHARDS + index));
-      var leaf = Names.leaf(writeId);
+      var leaf = StoragePaths.leaf(writeId);
       if (!leaf.equals(made)) {
         Files.createDirectories(root.resolve(name.path()).getParent());
         made = leaf;
@@ -159,7 +159,7 @@ public final class NameFigures {
   }
 
   private void makeRows(int objects) throws Exception {
-    var address = PgAddress.parse(Files.readString(data.resolve("postgres.uri")).strip());
+    var address = PgConnectionConfig.parse(Files.readString(data.resolve("postgres.uri")).strip());
     try (Connection connection =
             DriverManager.getConnection(address.jdbcUrl(), address.user(), address.password());
         var statement = connection.createStatement()) {

@@ -2,23 +2,23 @@ package io.kintsugi.bench;
 
 import com.sun.management.OperatingSystemMXBean;
 import io.kintsugi.catalog.CatalogVerticle;
-import io.kintsugi.contract.CatalogContract;
-import io.kintsugi.contract.CatalogContract.CreateBucket;
-import io.kintsugi.contract.Condition;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.Usage;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.GetObject;
 import io.kintsugi.contract.ObjectContract.PutObject;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.format.ClusterKey;
-import io.kintsugi.kernel.Blobs;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.VertxWorld;
-import io.kintsugi.kernel.World;
 import io.kintsugi.object.ObjectVerticle;
 import io.kintsugi.origin.OriginVerticle;
-import io.kintsugi.sql.PgAddress;
-import io.kintsugi.sql.PgServer;
+import io.kintsugi.sql.PgConnectionConfig;
+import io.kintsugi.sql.embedded.EmbeddedPgServer;
 import io.vertx.core.Deployable;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
@@ -66,13 +66,13 @@ public final class ObjectFigures {
           new VertxOptions().setEventLoopPoolSize(Runtime.getRuntime().availableProcessors()));
   private final Path data;
   private final String keyFile;
-  private final PgServer postgres;
+  private final EmbeddedPgServer postgres;
   private final Driver driver = new Driver();
   private int names;
 
   private ObjectFigures(Path data) throws Exception {
     this.data = data;
-    postgres = PgServer.start(data.resolve("pg"));
+    postgres = EmbeddedPgServer.start(data.resolve("pg"));
     var key = data.resolve("cluster.key");
     Files.writeString(key, ClusterKey.generate(new SecureRandom()).revealHex());
     keyFile = key.toString();
@@ -81,12 +81,12 @@ public final class ObjectFigures {
   /// Asks in the place of an edge.
   private static final class Driver extends VerticleBase {
     private static final Buffer BODY = body();
-    private World world;
+    private RuntimeEnvironment env;
 
     @Override
     public Future<?> start() {
-      world = VertxWorld.of(vertx, config());
-      return world.bus().registered();
+      env = VertxEnvironment.of(vertx, config());
+      return env.bus().registered();
     }
 
     private static Buffer body() {
@@ -96,8 +96,8 @@ public final class ObjectFigures {
     }
 
     Future<?> put(String key) {
-      var sink = world.blobs().offer();
-      var question =
+      var sink = env.streams().offer();
+      var request =
           new PutObject(
               BUCKET,
               key,
@@ -105,34 +105,33 @@ public final class ObjectFigures {
               "application/octet-stream",
               Map.of(),
               Map.of(),
-              Condition.NONE,
+              WritePrecondition.NONE,
               sink.offer());
-      var answer = world.bus().askWhile(sink, ObjectContract.PUT_OBJECT, question);
+      var response = env.bus().requestWithBody(sink, ObjectContract.PUT_OBJECT, request);
       sink.write(BODY);
       sink.end();
-      return answer;
+      return response;
     }
 
     Future<?> get(String key) {
-      var source = world.blobs().await(Blobs.OBJECT_WINDOW_BYTES);
+      var source = env.streams().await(StreamTransport.OBJECT_WINDOW_BYTES);
       Promise<Void> ended = Promise.promise();
       source.handler(_ -> {});
       source.endHandler(_ -> ended.tryComplete());
       source.exceptionHandler(ended::tryFail);
-      return world
-          .bus()
-          .ask(
+      return env.bus()
+          .request(
               ObjectContract.GET_OBJECT,
               new GetObject(BUCKET, key, null, null, null, null, source.ticket()))
-          .onFailure(cause -> source.cancel(Failure.from(cause)))
+          .onFailure(cause -> source.cancel(KintsugiException.from(cause)))
           .compose(_ -> ended.future());
     }
 
     void listen(Consumer<Usage> listener) throws Exception {
       Promise<Void> listening = Promise.promise();
       context.runOnContext(_ -> {
-        world.bus().listen(MetricsContract.USAGE, listener);
-        world.bus().registered().onComplete(listening);
+        env.bus().subscribe(MetricsContract.USAGE, listener);
+        env.bus().registered().onComplete(listening);
       });
       listening.future().await(10, TimeUnit.SECONDS);
     }
@@ -217,9 +216,9 @@ public final class ObjectFigures {
     deploy(new OriginVerticle(), origins());
     deploy(driver, new JsonObject());
     driver
-        .world
+        .env
         .bus()
-        .ask(CatalogContract.CREATE_BUCKET, new CreateBucket(BUCKET, null, null, null))
+        .request(CatalogContract.CREATE_BUCKET, new CreateBucket(BUCKET, null, null, null))
         .await(20, TimeUnit.SECONDS);
     var counts = new Counts(driver, postgres.address());
     System.out.printf(
@@ -361,8 +360,8 @@ public final class ObjectFigures {
     return sorted.get(sorted.size() / 2);
   }
 
-  private static void remove(Path folder) throws Exception {
-    try (var paths = Files.walk(folder)) {
+  private static void remove(Path directory) throws Exception {
+    try (var paths = Files.walk(directory)) {
       for (var path : paths.sorted(Comparator.reverseOrder()).toList()) {
         Files.delete(path);
       }
@@ -374,14 +373,14 @@ public final class ObjectFigures {
     /// A server process that is idle tells of its transactions within ten seconds.
     private static final long TOLD_MILLIS = 10_500;
 
-    private final PgAddress address;
+    private final PgConnectionConfig address;
     private long flushes;
 
     record Now(long flushes, long transactions, long walSyncs) {
       static final Now NONE = new Now(0, 0, 0);
     }
 
-    Counts(Driver driver, PgAddress address) throws Exception {
+    Counts(Driver driver, PgConnectionConfig address) throws Exception {
       this.address = address;
       driver.listen(usage ->
           usage.counts().forEach((name, count) -> flushes += name.contains("flushes") ? count : 0));

@@ -1,6 +1,6 @@
 package io.kintsugi.bench;
 
-import io.kintsugi.sql.PgAddress;
+import io.kintsugi.sql.PgConnectionConfig;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -124,13 +124,13 @@ public final class PackFigures {
 
   private void standing(String which) throws Exception {
     long began = System.nanoTime();
-    var answer = ask("/api/v1/standing", null).replaceAll("\\s+", " ");
+    var response = ask("/api/v1/standing", null).replaceAll("\\s+", " ");
     System.out.printf(
         Locale.ROOT,
         "standing, %s: %.1f s; %s%n",
         which,
         (System.nanoTime() - began) / 1e9,
-        answer);
+        response);
   }
 
   private double fill(int objects) throws Exception {
@@ -140,7 +140,7 @@ public final class PackFigures {
   }
 
   private void sql(String statements) throws Exception {
-    var address = PgAddress.parse(Files.readString(data.resolve("postgres.uri")).strip());
+    var address = PgConnectionConfig.parse(Files.readString(data.resolve("postgres.uri")).strip());
     try (Connection connection =
             DriverManager.getConnection(address.jdbcUrl(), address.user(), address.password());
         var statement = connection.createStatement()) {
@@ -153,10 +153,10 @@ public final class PackFigures {
     int packs = 0;
     try (var origins = Files.list(data.resolve("origins"))) {
       for (var origin : origins.toList()) {
-        var folder = Files.createDirectories(origin.resolve("packs"));
+        var directory = Files.createDirectories(origin.resolve("packs"));
         long records = 3L * objects / ORIGINS + 3 * TOGETHER;
         for (long n = 0; n * RECORDS_PER_PACK < records; n++) {
-          var file = folder.resolve("00000000000000ff-" + n).toFile();
+          var file = directory.resolve("00000000000000ff-" + n).toFile();
           try (var pack = new RandomAccessFile(file, "rw")) {
             pack.setLength((long) RECORDS_PER_PACK * RECORD_BYTES);
           }
@@ -214,8 +214,8 @@ public final class PackFigures {
     return found.find() ? Long.parseLong(found.group(1)) : 0;
   }
 
-  private static void remove(Path folder) throws IOException {
-    try (var paths = Files.walk(folder)) {
+  private static void remove(Path directory) throws IOException {
+    try (var paths = Files.walk(directory)) {
       for (var path : paths.sorted(Comparator.reverseOrder()).toList()) {
         Files.delete(path);
       }

@@ -43,19 +43,20 @@ final class S3Client {
 
   void put(String path, HttpRequest.BodyPublisher body) throws Exception {
     var request = signed("PUT", path).PUT(body).build();
-    var answer = http.send(request, HttpResponse.BodyHandlers.ofString());
-    if (answer.statusCode() != 200) {
-      throw new IllegalStateException("PUT " + path + ": " + answer.statusCode() + answer.body());
+    var response = http.send(request, HttpResponse.BodyHandlers.ofString());
+    if (response.statusCode() != 200) {
+      throw new IllegalStateException(
+          "PUT " + path + ": " + response.statusCode() + response.body());
     }
   }
 
   byte[] get(String path) throws Exception {
     var request = signed("GET", path).GET().build();
-    var answer = http.send(request, HttpResponse.BodyHandlers.ofByteArray());
-    if (answer.statusCode() != 200) {
-      throw new IllegalStateException("GET " + path + ": " + answer.statusCode());
+    var response = http.send(request, HttpResponse.BodyHandlers.ofByteArray());
+    if (response.statusCode() != 200) {
+      throw new IllegalStateException("GET " + path + ": " + response.statusCode());
     }
-    return answer.body();
+    return response.body();
   }
 
   /// Puts an object in parts, one after the other.
@@ -66,9 +67,9 @@ final class S3Client {
     var list = new StringBuilder("<CompleteMultipartUpload>");
     for (int part = 1; part <= parts; part++) {
       var query = "partNumber=" + part + "&uploadId=" + upload;
-      var answer = text(signed("PUT", path, query).PUT(body.apply(part)));
+      var response = text(signed("PUT", path, query).PUT(body.apply(part)));
       list.append("<Part><PartNumber>").append(part).append("</PartNumber><ETag>");
-      list.append(answer.headers().firstValue("etag").orElseThrow()).append("</ETag></Part>");
+      list.append(response.headers().firstValue("etag").orElseThrow()).append("</ETag></Part>");
     }
     list.append("</CompleteMultipartUpload>");
     text(
@@ -82,21 +83,21 @@ final class S3Client {
   }
 
   private HttpResponse<String> text(HttpRequest.Builder request) throws Exception {
-    var answer = http.send(request.build(), HttpResponse.BodyHandlers.ofString());
-    if (answer.statusCode() != 200) {
-      throw new IllegalStateException(answer.request() + ": " + answer.body());
+    var response = http.send(request.build(), HttpResponse.BodyHandlers.ofString());
+    if (response.statusCode() != 200) {
+      throw new IllegalStateException(response.request() + ": " + response.body());
     }
-    return answer;
+    return response;
   }
 
   /// The body as it comes.
   InputStream open(String path) throws Exception {
     var request = signed("GET", path).GET().build();
-    var answer = http.send(request, HttpResponse.BodyHandlers.ofInputStream());
-    if (answer.statusCode() != 200) {
-      throw new IllegalStateException("GET " + path + ": " + answer.statusCode());
+    var response = http.send(request, HttpResponse.BodyHandlers.ofInputStream());
+    if (response.statusCode() != 200) {
+      throw new IllegalStateException("GET " + path + ": " + response.statusCode());
     }
-    return answer.body();
+    return response.body();
   }
 
   /// @param path with nothing in it that must be escaped

@@ -194,10 +194,10 @@ public final class S3Figures {
   }
 
   private void floor(int files, int sizeBytes) throws IOException {
-    var folder = Files.createDirectories(data.resolve("floor"));
+    var directory = Files.createDirectories(data.resolve("floor"));
     var bytes = ByteBuffer.wrap(new byte[sizeBytes]);
     for (int i = 0; i < files; i++) {
-      var file = folder.resolve(Long.toString(names.incrementAndGet()));
+      var file = directory.resolve(Long.toString(names.incrementAndGet()));
       try (var channel =
           FileChannel.open(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
         bytes.clear();
@@ -206,7 +206,7 @@ public final class S3Figures {
         }
         channel.force(true);
       }
-      try (var channel = FileChannel.open(folder)) {
+      try (var channel = FileChannel.open(directory)) {
         channel.force(true);
       }
     }

@@ -100,13 +100,13 @@ public final class SmallFigures {
     }
   }
 
-  private static Round puts(BenchNode node, String folder, int objects) throws Exception {
+  private static Round puts(BenchNode node, String directory, int objects) throws Exception {
     var body = ByteBuffer.allocate(BODY_BYTES);
     new Random(7).nextBytes(body.array());
     return round(
         node,
         objects,
-        (connection, number) -> connection.put("/bench/" + folder + "/" + number, body, 1));
+        (connection, number) -> connection.put("/bench/" + directory + "/" + number, body, 1));
   }
 
   private static Round round(BenchNode node, int objects, Operation operation) throws Exception {

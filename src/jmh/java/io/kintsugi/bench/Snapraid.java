@@ -20,8 +20,8 @@ final class Snapraid {
     this.root = root;
     var lines = new ArrayList<String>();
     for (int parity = 0; parity < PARITY_DISKS; parity++) {
-      var folder = Files.createDirectories(root.resolve("parity-" + parity));
-      lines.add((parity == 0 ? "parity " : "2-parity ") + folder.resolve("parity"));
+      var directory = Files.createDirectories(root.resolve("parity-" + parity));
+      lines.add((parity == 0 ? "parity " : "2-parity ") + directory.resolve("parity"));
     }
     lines.add("content " + root.resolve("content"));
     lines.add("content " + root.resolve("content-2"));

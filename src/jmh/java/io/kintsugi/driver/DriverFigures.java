@@ -4,6 +4,10 @@ import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.kintsugi.driver.local.LocalDriver;
+import io.kintsugi.driver.s3.S3Driver;
+import io.kintsugi.driver.sftp.SftpDriver;
+import io.kintsugi.driver.smb.SmbDriver;
 import io.vertx.core.Vertx;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -51,25 +55,25 @@ public final class DriverFigures {
 
   public static void main(String[] arguments) throws Exception {
     long mebibytes = arguments.length > 0 ? Long.parseLong(arguments[0]) : 1024;
-    var folder = Files.createTempDirectory("drivers");
+    var directory = Files.createTempDirectory("drivers");
     try {
       var kinds = arguments.length > 1 ? arguments[1] : "local,sftp,smb,s3";
-      new DriverFigures(mebibytes << 20, folder.resolve("local"), Set.of(kinds.split(",", -1)))
-          .run(folder);
+      new DriverFigures(mebibytes << 20, directory.resolve("local"), Set.of(kinds.split(",", -1)))
+          .run(directory);
     } finally {
-      sweep(folder);
+      sweep(directory);
     }
   }
 
-  private static void sweep(Path folder) throws IOException {
-    try (var all = Files.walk(folder)) {
+  private static void sweep(Path directory) throws IOException {
+    try (var all = Files.walk(directory)) {
       for (var path : all.sorted(Comparator.reverseOrder()).toList()) {
         Files.delete(path);
       }
     }
   }
 
-  private void run(Path folder) throws Exception {
+  private void run(Path directory) throws Exception {
     writeLocal();
     System.out.printf(
         Locale.ROOT,
@@ -79,36 +83,36 @@ public final class DriverFigures {
         Runtime.getRuntime().availableProcessors(),
         ROUNDS);
     if (kinds.contains("local")) {
-      local(folder);
+      local(directory);
     }
     if (kinds.contains("sftp")) {
-      sftp(folder);
+      sftp(directory);
     }
     if (kinds.contains("smb")) {
-      smb(folder);
+      smb(directory);
     }
     if (kinds.contains("s3")) {
-      s3(folder);
+      s3(directory);
     }
   }
 
-  private void local(Path folder) throws Exception {
-    try (var driver = new LocalDriver(Files.createDirectory(folder.resolve("root")))) {
-      var copy = folder.resolve("copy").toString();
+  private void local(Path directory) throws Exception {
+    try (var driver = new LocalDriver(Files.createDirectory(directory.resolve("root")))) {
+      var copy = directory.resolve("copy").toString();
       races(driver, command("cp", local.toString(), copy), command("cp", copy, copy + "2"), "cp");
     }
   }
 
-  private void sftp(Path folder) throws Exception {
-    try (var server = SshServer.start(folder.resolve("ssh"));
+  private void sftp(Path directory) throws Exception {
+    try (var server = SshServer.start(directory.resolve("ssh"));
         var driver = new SftpDriver(server.settings("root"))) {
       driver.createRoot();
       races(driver, sftp(server, "put " + local + " theirs"), sftp(server, "get theirs"), "sftp");
     }
   }
 
-  private void smb(Path folder) throws Exception {
-    try (var server = SambaServer.start(folder.resolve("smb"));
+  private void smb(Path directory) throws Exception {
+    try (var server = SambaServer.start(directory.resolve("smb"));
         var driver = new SmbDriver(server.settings("root"))) {
       driver.createRoot();
       var put = "put " + local + " theirs";
@@ -127,12 +131,12 @@ public final class DriverFigures {
     }
   }
 
-  private void s3(Path folder) throws Exception {
+  private void s3(Path directory) throws Exception {
     var vertx = Vertx.vertx();
-    try (var server = S3Servers.proxy(Files.createDirectory(folder.resolve("s3")));
+    try (var server = S3Servers.proxy(Files.createDirectory(directory.resolve("s3")));
         var driver = new S3Driver(vertx, server.settings("root/"))) {
       driver.createRoot();
-      races(driver, aws(server, local, "s3"), aws(server, "s3", folder.resolve("aws")), "aws");
+      races(driver, aws(server, local, "s3"), aws(server, "s3", directory.resolve("aws")), "aws");
       races(driver, rclone(server, true), rclone(server, false), "rclone");
     } finally {
       vertx.close().await();
@@ -150,7 +154,7 @@ public final class DriverFigures {
     }
   }
 
-  private void races(Driver driver, Work put, Work get, String client) throws Exception {
+  private void races(StorageDriver driver, Work put, Work get, String client) throws Exception {
     race(new Race("put against " + client, () -> put(driver), put));
     race(new Race("get against " + client, () -> get(driver), get));
   }
@@ -187,7 +191,7 @@ public final class DriverFigures {
   }
 
   /// Reads the local file, as the client does.
-  private void put(Driver driver) throws Exception {
+  private void put(StorageDriver driver) throws Exception {
     driver.remove("ours");
     var piece = ByteBuffer.allocateDirect(PIECE_BYTES);
     try (var in = Files.newByteChannel(local);
@@ -203,7 +207,7 @@ public final class DriverFigures {
   }
 
   /// Writes a local file, as the client does.
-  private void get(Driver driver) throws Exception {
+  private void get(StorageDriver driver) throws Exception {
     var target = local.resolveSibling("got");
     var piece = ByteBuffer.allocateDirect(PIECE_BYTES);
     try (var file = driver.openRead("ours");

@@ -1,9 +1,9 @@
 package io.kintsugi.origin;
 
-import io.kintsugi.contract.OriginMirrorContract.Trust;
-import io.kintsugi.mirror.ChunkSizes;
-import io.kintsugi.mirror.Cutter;
-import io.kintsugi.mirror.RecipeMaker;
+import io.kintsugi.contract.origin.OriginFileSyncContract.Trust;
+import io.kintsugi.delta.ChunkIndexBuilder;
+import io.kintsugi.delta.ChunkSizes;
+import io.kintsugi.delta.FastCdcChunker;
 import io.vertx.core.Vertx;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -34,18 +34,18 @@ public final class MirrorFigures {
   public static void main(String[] arguments) throws Exception {
     cutting();
     long mebibytes = arguments.length > 0 ? Long.parseLong(arguments[0]) : 1024;
-    var folder = Files.createTempDirectory("mirror");
+    var directory = Files.createTempDirectory("mirror");
     var vertx = Vertx.vertx();
-    try (var bed = new MirrorBed(vertx, folder)) {
+    try (var bed = new MirrorBed(vertx, directory)) {
       traffic(bed, mebibytes << 20);
     } finally {
       House.await(vertx.close());
-      sweep(folder);
+      sweep(directory);
     }
   }
 
-  private static void sweep(Path folder) throws IOException {
-    try (var all = Files.walk(folder)) {
+  private static void sweep(Path directory) throws IOException {
+    try (var all = Files.walk(directory)) {
       for (var path : all.sorted(Comparator.reverseOrder()).toList()) {
         Files.delete(path);
       }
@@ -86,7 +86,7 @@ public final class MirrorFigures {
   }
 
   private static long cut(ByteBuffer bytes, ChunkSizes sizes) {
-    var cutter = new Cutter(sizes);
+    var cutter = new FastCdcChunker(sizes);
     long count = 0;
     while (bytes.hasRemaining()) {
       count += cutter.next(bytes) ? 1 : 0;
@@ -95,7 +95,7 @@ public final class MirrorFigures {
   }
 
   private static long recipe(ByteBuffer bytes, ChunkSizes sizes) {
-    var maker = new RecipeMaker(sizes);
+    var maker = new ChunkIndexBuilder(sizes);
     maker.take(bytes);
     return maker.end().count();
   }

@@ -8,7 +8,7 @@ import java.util.List;
 ///
 /// @param mode which objects are kept
 /// @param limitBytes of all copies together
-record CacheConfig(Path folder, Mode mode, long limitBytes) {
+record CacheConfig(Path directory, Mode mode, long limitBytes) {
   private static final long USUAL_BYTES = 10_000_000_000L;
 
   /// Which objects are kept.
@@ -30,15 +30,16 @@ record CacheConfig(Path folder, Mode mode, long limitBytes) {
   }
 
   static CacheConfig parse(JsonObject config) {
-    var folder = config.getString("folder");
-    if (folder == null) {
+    var directory = config.getString("folder");
+    if (directory == null) {
       throw new IllegalArgumentException("cache: folder is missing");
     }
     long limitBytes = config.getLong("limitBytes", USUAL_BYTES);
     if (limitBytes < 0) {
       throw new IllegalArgumentException("cache: limitBytes must not be negative");
     }
-    return new CacheConfig(Path.of(folder), mode(config.getString("mode", "remote")), limitBytes);
+    return new CacheConfig(
+        Path.of(directory), mode(config.getString("mode", "remote")), limitBytes);
   }
 
   private static Mode mode(String word) {

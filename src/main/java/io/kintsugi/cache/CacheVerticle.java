@@ -1,7 +1,7 @@
 package io.kintsugi.cache;
 
 import io.kintsugi.contract.CacheContract;
-import io.kintsugi.kernel.VertxWorld;
+import io.kintsugi.core.VertxEnvironment;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.WorkerExecutor;
@@ -16,20 +16,20 @@ public final class CacheVerticle extends VerticleBase {
 
   @Override
   public Future<?> start() {
-    var world = VertxWorld.of(vertx, config());
+    var env = VertxEnvironment.of(vertx, config());
     var settings = CacheConfig.parse(config());
     var threads = vertx.createSharedWorkerExecutor("cache-" + context.deploymentID(), THREADS);
     disk = threads;
-    var cache = new Cache(world, settings, new Shelf(settings.folder()), threads);
-    var bus = world.bus();
+    var cache = new OfflineCache(env, settings, new CacheDirectory(settings.directory()), threads);
+    var bus = env.bus();
     return cache
         .start()
         .compose(_ -> {
-          bus.answer(
-              CacheContract.WANT_COPY, question -> Future.succeededFuture(cache.want(question)));
-          bus.answer(CacheContract.STORE_COPY, cache::store);
-          bus.answer(CacheContract.READ_COPY, cache::read);
-          bus.answer(CacheContract.GET_CACHE, _ -> Future.succeededFuture(cache.view()));
+          bus.handle(
+              CacheContract.WANT_COPY, request -> Future.succeededFuture(cache.want(request)));
+          bus.handle(CacheContract.STORE_COPY, cache::store);
+          bus.handle(CacheContract.READ_COPY, cache::read);
+          bus.handle(CacheContract.GET_CACHE, _ -> Future.succeededFuture(cache.view()));
           return bus.registered();
         });
   }

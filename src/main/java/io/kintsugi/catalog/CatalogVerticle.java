@@ -2,27 +2,73 @@ package io.kintsugi.catalog;
 
 import static java.util.Objects.requireNonNull;
 
-import io.kintsugi.catalog.Desk.Mode;
-import io.kintsugi.contract.CatalogAbsenceContract;
-import io.kintsugi.contract.CatalogCollectContract;
-import io.kintsugi.contract.CatalogContract;
-import io.kintsugi.contract.CatalogDeedContract;
-import io.kintsugi.contract.CatalogHealContract;
-import io.kintsugi.contract.CatalogJournalContract;
-import io.kintsugi.contract.CatalogOriginContract;
-import io.kintsugi.contract.CatalogPackContract;
-import io.kintsugi.contract.CatalogPolicyContract;
-import io.kintsugi.contract.CatalogRegistryContract;
-import io.kintsugi.contract.CatalogRelayContract;
-import io.kintsugi.contract.CatalogScanContract;
-import io.kintsugi.contract.CatalogTreeCareContract;
-import io.kintsugi.contract.CatalogTreeContract;
-import io.kintsugi.contract.UploadContract;
-import io.kintsugi.kernel.VertxWorld;
-import io.kintsugi.kernel.World;
-import io.kintsugi.sql.Migrations;
-import io.kintsugi.sql.PgAddress;
-import io.kintsugi.sql.Pools;
+import io.kintsugi.catalog.CatalogDispatcher.Mode;
+import io.kintsugi.catalog.bucket.BucketRepository;
+import io.kintsugi.catalog.bucket.DurabilityReportQuery;
+import io.kintsugi.catalog.changelog.CatalogFence;
+import io.kintsugi.catalog.changelog.ChangeLogRepository;
+import io.kintsugi.catalog.changelog.SnapshotRepository;
+import io.kintsugi.catalog.db.CatalogRollbackDetector;
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SerialTaskQueue;
+import io.kintsugi.catalog.federation.FileMetadataRepository;
+import io.kintsugi.catalog.federation.TreeRepository;
+import io.kintsugi.catalog.federation.TreeVerificationRepository;
+import io.kintsugi.catalog.federation.WriteIntentRepository;
+import io.kintsugi.catalog.gc.GarbageShardRepository;
+import io.kintsugi.catalog.gc.GcLeaseRepository;
+import io.kintsugi.catalog.gc.OrphanCandidateRepository;
+import io.kintsugi.catalog.gc.OrphanLifecycleRepository;
+import io.kintsugi.catalog.gc.PackCompactionRepository;
+import io.kintsugi.catalog.gc.SafeModeRepository;
+import io.kintsugi.catalog.heal.ActiveHealQuery;
+import io.kintsugi.catalog.heal.BackfillEnqueuer;
+import io.kintsugi.catalog.heal.DamageReportRepository;
+import io.kintsugi.catalog.heal.ExcessReplicaRepository;
+import io.kintsugi.catalog.heal.HealBatchTransaction;
+import io.kintsugi.catalog.heal.HealClaimRepository;
+import io.kintsugi.catalog.heal.HealRequestCreator;
+import io.kintsugi.catalog.heal.HealRequestRepository;
+import io.kintsugi.catalog.heal.HealTaskCompleter;
+import io.kintsugi.catalog.heal.RestripeRepository;
+import io.kintsugi.catalog.heal.ShardLocationUpdater;
+import io.kintsugi.catalog.object.CommitBatcher;
+import io.kintsugi.catalog.object.MultipartCompleter;
+import io.kintsugi.catalog.object.MultipartUploadRepository;
+import io.kintsugi.catalog.object.ObjectDeleter;
+import io.kintsugi.catalog.object.ObjectListQuery;
+import io.kintsugi.catalog.object.ObjectRepository;
+import io.kintsugi.catalog.object.VersionListQuery;
+import io.kintsugi.catalog.object.WriteSessionRepository;
+import io.kintsugi.catalog.origin.DrainRepository;
+import io.kintsugi.catalog.origin.HealthOverrideRepository;
+import io.kintsugi.catalog.origin.OriginDefinitionRepository;
+import io.kintsugi.catalog.origin.OriginOutageRepository;
+import io.kintsugi.catalog.origin.OriginRepository;
+import io.kintsugi.catalog.recovery.CatalogRebuildRepository;
+import io.kintsugi.catalog.scan.PackScanRepository;
+import io.kintsugi.catalog.scan.PartitionScanRepository;
+import io.kintsugi.catalog.scan.ScanRepository;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogGcContract;
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOutageContract;
+import io.kintsugi.contract.catalog.CatalogPackContract;
+import io.kintsugi.contract.catalog.CatalogPolicyContract;
+import io.kintsugi.contract.catalog.CatalogRegistryContract;
+import io.kintsugi.contract.catalog.CatalogRestripeContract;
+import io.kintsugi.contract.catalog.CatalogScanContract;
+import io.kintsugi.contract.catalog.CatalogTreeContract;
+import io.kintsugi.contract.catalog.CatalogTreeVerificationContract;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.sql.PgConnectionConfig;
+import io.kintsugi.sql.PgPoolFactory;
+import io.kintsugi.sql.SchemaMigrator;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.json.JsonObject;
@@ -82,7 +128,7 @@ public final class CatalogVerticle extends VerticleBase {
   private static final long SILENCE_MILLIS = 60_000;
 
   private final List<Pool> pools = new ArrayList<>();
-  private final Progress progress = new Progress();
+  private final CatalogRollbackDetector progress = new CatalogRollbackDetector();
 
   @Override
   public Future<?> start() {
@@ -97,22 +143,26 @@ public final class CatalogVerticle extends VerticleBase {
     return Future.join(pools.stream().map(Pool::close).toList());
   }
 
-  private static PgAddress migrated(JsonObject config) throws java.io.IOException {
+  private static PgConnectionConfig migrated(JsonObject config) throws java.io.IOException {
     var file = config.getString("postgresFile");
     var uri = file == null ? config.getString("postgres") : Files.readString(Path.of(file)).strip();
     if (uri == null) {
       throw new IllegalArgumentException("catalog: 'postgres' or 'postgresFile' must be given");
     }
-    var address = PgAddress.parse(uri);
-    Migrations.apply(address);
+    var address = PgConnectionConfig.parse(uri);
+    SchemaMigrator.apply(address);
     return address;
   }
 
-  private Db open(
-      PgAddress address, int size, Map<String, String> settings, Duration silence, World world) {
-    var opened = Pools.open(vertx, address, size, settings, silence, this::greet);
+  private Database open(
+      PgConnectionConfig address,
+      int size,
+      Map<String, String> settings,
+      Duration silence,
+      RuntimeEnvironment env) {
+    var opened = PgPoolFactory.open(vertx, address, size, settings, silence, this::greet);
     pools.add(opened);
-    return new Db(opened, world, progress);
+    return new Database(opened, env, progress);
   }
 
   /// Each new connection may lead to another database than those before it. A server that only
@@ -135,99 +185,100 @@ public final class CatalogVerticle extends VerticleBase {
         .onComplete(_ -> connection.close());
   }
 
-  private Future<Void> serve(PgAddress address, JsonObject config) {
-    var world = VertxWorld.of(vertx, config);
+  private Future<Void> serve(PgConnectionConfig address, JsonObject config) {
+    var env = VertxEnvironment.of(vertx, config);
     int size = config.getInteger("poolSize", POOL_SIZE);
     var silence = Duration.ofMillis(config.getLong("silenceMillis", SILENCE_MILLIS));
-    var db = open(address, size, SETTINGS, Pools.SILENCE_MAX, world);
-    var lookups = open(address, LOOKUP_POOL_SIZE, LOOKUP_SETTINGS, silence, world);
-    var taking = open(address, COMMIT_POOL_SIZE, COMMIT_SETTINGS, silence, world);
-    var counts = open(address, COUNT_POOL_SIZE, SETTINGS, COUNT_SILENCE, world);
+    var db = open(address, size, SETTINGS, PgPoolFactory.SILENCE_MAX, env);
+    var lookups = open(address, LOOKUP_POOL_SIZE, LOOKUP_SETTINGS, silence, env);
+    var taking = open(address, COMMIT_POOL_SIZE, COMMIT_SETTINGS, silence, env);
+    var counts = open(address, COUNT_POOL_SIZE, SETTINGS, COUNT_SILENCE, env);
     LOG.info("catalog ready database={}", address);
     var journalled = config.getBoolean("journal", false);
-    var guard = new Guard(db, world, progress, journalled);
-    var changes = new Changes(db, world, guard, progress, journalled);
-    var desk = new Desk(world, guard, changes, Mode.ALWAYS);
-    var lane = new Lane();
+    var guard = new CatalogFence(db, env, progress, journalled);
+    var changes = new ChangeLogRepository(db, env, guard, progress, journalled);
+    var desk = new CatalogDispatcher(env, guard, changes, Mode.ALWAYS);
+    var lane = new SerialTaskQueue();
     answerBuckets(desk, db, config);
     answerObjects(desk, db, counts);
     answerSessions(
-        desk, new Sessions(taking, lane, world, config.getLong("leaseMillis", LEASE_MILLIS)));
-    var commits = new Commits(taking, lane, world);
+        desk,
+        new WriteSessionRepository(taking, lane, env, config.getLong("leaseMillis", LEASE_MILLIS)));
+    var commits = new CommitBatcher(taking, lane, env);
     desk.in(Mode.HINTED)
         .answer(
             CatalogContract.COMMIT_OBJECT,
-            question -> commits.commit(question).recover(changes::refused));
-    answerLookups(desk.in(Mode.GUARDED), new Objects(lookups));
+            request -> commits.commit(request).recover(changes::refused));
+    answerLookups(desk.in(Mode.GUARDED), new ObjectRepository(lookups));
     answerUploads(desk, db);
     answerHeals(desk, db, counts);
     answerAbsences(desk, db, counts);
     answerScans(desk, db, config);
     answerCollection(desk, db, counts, config);
     answerJournal(desk, db, counts);
-    var policies = new Policies(db);
+    var policies = new PolicyRepository(db);
     desk.answer(CatalogPolicyContract.LIST_POLICY_ROWS, policies::list);
     desk.in(Mode.LASTING).answer(CatalogPolicyContract.SAVE_POLICY_ROW, policies::save);
-    var origins = new OriginRows(db, world, guard);
+    var origins = new OriginRepository(db, env, guard);
     desk.answer(CatalogOriginContract.GET_CLUSTER, origins::cluster);
     desk.answer(CatalogOriginContract.LIST_ORIGIN_ROWS, origins::list);
     // Not waited for: the journal lies on origins, the first ones too, and their markers tell.
     desk.in(Mode.HINTED).answer(CatalogOriginContract.SAVE_ORIGIN_ROW, origins::save);
     answerRegistry(desk, db, counts);
     answerTrees(desk, db);
-    return origins.found().compose(_ -> world.bus().registered());
+    return origins.found().compose(_ -> env.bus().registered());
   }
 
-  private static void answerRegistry(Desk desk, Db db, Db counts) {
+  private static void answerRegistry(CatalogDispatcher desk, Database db, Database counts) {
     var hinted = desk.in(Mode.HINTED);
-    var definitions = new Definitions(db);
+    var definitions = new OriginDefinitionRepository(db);
     desk.answer(CatalogRegistryContract.LIST_DEFINITIONS, definitions::list);
     // As the rows of origins: the first of all can be defined.
     hinted.answer(CatalogRegistryContract.SAVE_DEFINITION, definitions::save);
     desk.in(Mode.LASTING).answer(CatalogRegistryContract.DROP_ORIGIN, definitions::drop);
-    var words = new ForcedWords(db);
+    var words = new HealthOverrideRepository(db);
     desk.answer(CatalogRegistryContract.GET_FORCED_HEALTH, words::get);
     desk.answer(CatalogRegistryContract.SAVE_FORCED_HEALTH, words::save);
     var guarded = desk.in(Mode.GUARDED);
-    var drains = new Drains(db);
+    var drains = new DrainRepository(db);
     hinted.answer(CatalogRegistryContract.SAVE_DRAIN, drains::save);
     guarded.answer(CatalogRegistryContract.OPEN_MOVES, drains::open);
-    var counting = new Drains(counts);
+    var counting = new DrainRepository(counts);
     desk.answer(CatalogRegistryContract.LIST_DRAINS, counting::list);
     guarded.answer(CatalogRegistryContract.COUNT_USAGE, counting::usage);
   }
 
-  private static void answerTrees(Desk desk, Db db) {
-    var trees = new Trees(db);
+  private static void answerTrees(CatalogDispatcher desk, Database db) {
+    var trees = new TreeRepository(db);
     var lasting = desk.in(Mode.LASTING);
     lasting.answer(CatalogTreeContract.SAVE_TREE, trees::save);
     lasting.answer(CatalogTreeContract.DROP_TREE, trees::drop);
     var guarded = desk.in(Mode.GUARDED);
     guarded.answer(CatalogTreeContract.LOAD_TREES, trees::load);
-    var files = new FileRows(db);
+    var files = new FileMetadataRepository(db);
     guarded.answer(CatalogTreeContract.FIND_FILE_RECORDS, files::find);
     guarded.answer(CatalogTreeContract.SAVE_FILE_RECORD, files::save);
-    var care = new TreeCareRows(db);
-    guarded.answer(CatalogTreeCareContract.SAVE_VERIFICATION, care::save);
-    guarded.answer(CatalogTreeCareContract.LOAD_VERIFICATIONS, care::load);
-    guarded.answer(CatalogTreeCareContract.LIST_ROTTEN, care::rotten);
-    guarded.answer(CatalogTreeCareContract.EXPECT_FILE, care::expect);
+    var care = new TreeVerificationRepository(db);
+    guarded.answer(CatalogTreeVerificationContract.SAVE_VERIFICATION, care::save);
+    guarded.answer(CatalogTreeVerificationContract.LOAD_VERIFICATIONS, care::load);
+    guarded.answer(CatalogTreeVerificationContract.LIST_ROTTEN, care::rotten);
+    guarded.answer(CatalogTreeVerificationContract.EXPECT_FILE, care::expect);
     desk.answer(CatalogTreeContract.GET_FILE_ROOT, files::root);
     desk.answer(CatalogTreeContract.SAVE_FILE_ROOT, files::saveRoot);
-    var deeds = new Deeds(db);
-    guarded.answer(CatalogDeedContract.OPEN_DEED, deeds::open);
-    guarded.answer(CatalogDeedContract.FIND_DEEDS, deeds::find);
-    guarded.answer(CatalogDeedContract.CLAIM_DEEDS, deeds::claim);
-    guarded.answer(CatalogDeedContract.RELEASE_DEEDS, deeds::release);
-    guarded.answer(CatalogDeedContract.LIST_DEEDS, deeds::list);
-    guarded.answer(CatalogDeedContract.UNDO_DEED, deeds::undo);
-    desk.in(Mode.HINTED).answer(CatalogDeedContract.SETTLE_DEED, deeds::settle);
-    lasting.answer(CatalogDeedContract.KEEP_DEED, deeds::keep);
+    var deeds = new WriteIntentRepository(db);
+    guarded.answer(CatalogWriteIntentContract.OPEN_DEED, deeds::open);
+    guarded.answer(CatalogWriteIntentContract.FIND_DEEDS, deeds::find);
+    guarded.answer(CatalogWriteIntentContract.CLAIM_DEEDS, deeds::claim);
+    guarded.answer(CatalogWriteIntentContract.RELEASE_DEEDS, deeds::release);
+    guarded.answer(CatalogWriteIntentContract.LIST_DEEDS, deeds::list);
+    guarded.answer(CatalogWriteIntentContract.UNDO_DEED, deeds::undo);
+    desk.in(Mode.HINTED).answer(CatalogWriteIntentContract.SETTLE_DEED, deeds::settle);
+    lasting.answer(CatalogWriteIntentContract.KEEP_DEED, deeds::keep);
   }
 
-  private static void answerBuckets(Desk desk, Db db, JsonObject config) {
+  private static void answerBuckets(CatalogDispatcher desk, Database db, JsonObject config) {
     var buckets =
-        new Buckets(
+        new BucketRepository(
             db,
             config.getInteger("originCount", 1),
             config.getString("poolStrategy", "RoundRobin"));
@@ -240,143 +291,148 @@ public final class CatalogVerticle extends VerticleBase {
     lasting.answer(CatalogContract.DELETE_BUCKET, buckets::delete);
   }
 
-  private static void answerSessions(Desk desk, Sessions sessions) {
+  private static void answerSessions(CatalogDispatcher desk, WriteSessionRepository sessions) {
     var guarded = desk.in(Mode.GUARDED);
     guarded.answer(CatalogContract.OPEN_SESSION, sessions::open);
     guarded.answer(CatalogContract.RENEW_SESSION, sessions::renew);
     desk.answer(CatalogContract.CLOSE_SESSION, sessions::close);
   }
 
-  private static void answerObjects(Desk desk, Db db, Db counts) {
+  private static void answerObjects(CatalogDispatcher desk, Database db, Database counts) {
     var guarded = desk.in(Mode.GUARDED);
-    var world = desk.world();
-    desk.in(Mode.LASTING).answer(CatalogContract.DELETE_OBJECTS, new Deletes(db, world)::delete);
-    var listing = new Listing(db);
+    var env = desk.env();
+    desk.in(Mode.LASTING)
+        .answer(CatalogContract.DELETE_OBJECTS, new ObjectDeleter(db, env)::delete);
+    var listing = new ObjectListQuery(db);
     guarded.answer(CatalogContract.LIST_OBJECTS, listing::list);
     guarded.answer(CatalogContract.COUNT_OBJECTS, listing::count);
-    guarded.answer(CatalogContract.LIST_VERSIONS, new VersionListing(db)::list);
-    guarded.answer(CatalogContract.GET_STANDING, new Standings(counts, world)::get);
+    guarded.answer(CatalogContract.LIST_VERSIONS, new VersionListQuery(db)::list);
+    guarded.answer(CatalogContract.GET_STANDING, new DurabilityReportQuery(counts, env)::get);
   }
 
-  private static void answerLookups(Desk guarded, Objects objects) {
+  private static void answerLookups(CatalogDispatcher guarded, ObjectRepository objects) {
     guarded.answer(CatalogContract.FIND_OBJECT, objects::find);
     guarded.answer(CatalogContract.HEAD_OBJECT, objects::head);
   }
 
-  private static void answerUploads(Desk desk, Db db) {
-    var uploads = new Uploads(db, desk.world());
+  private static void answerUploads(CatalogDispatcher desk, Database db) {
+    var uploads = new MultipartUploadRepository(db, desk.env());
     var guarded = desk.in(Mode.GUARDED);
-    guarded.answer(UploadContract.FIND_UPLOAD, uploads::find);
-    guarded.answer(UploadContract.LIST_PARTS, uploads::parts);
-    guarded.answer(UploadContract.LIST_UPLOADS, uploads::list);
+    guarded.answer(CatalogMultipartContract.FIND_UPLOAD, uploads::find);
+    guarded.answer(CatalogMultipartContract.LIST_PARTS, uploads::parts);
+    guarded.answer(CatalogMultipartContract.LIST_UPLOADS, uploads::list);
     var lasting = desk.in(Mode.LASTING);
     // A part is long, and without its upload's other parts its footers make no object.
-    lasting.answer(UploadContract.COMMIT_PART, uploads::commitPart);
-    lasting.answer(UploadContract.CREATE_UPLOAD, uploads::create);
-    lasting.answer(UploadContract.COMPLETE_UPLOAD, new Completions(db, desk.world())::complete);
-    lasting.answer(UploadContract.ABORT_UPLOAD, uploads::abort);
+    lasting.answer(CatalogMultipartContract.COMMIT_PART, uploads::commitPart);
+    lasting.answer(CatalogMultipartContract.CREATE_UPLOAD, uploads::create);
+    lasting.answer(
+        CatalogMultipartContract.COMPLETE_UPLOAD, new MultipartCompleter(db, desk.env())::complete);
+    lasting.answer(CatalogMultipartContract.ABORT_UPLOAD, uploads::abort);
   }
 
-  private static void answerHeals(Desk desk, Db db, Db counts) {
+  private static void answerHeals(CatalogDispatcher desk, Database db, Database counts) {
     var guarded = desk.in(Mode.GUARDED);
-    var reports = new HealReports(db);
+    var reports = new DamageReportRepository(db);
     guarded.answer(CatalogHealContract.REPORT_DAMAGE, reports::report);
     guarded.answer(CatalogHealContract.REMAP_PRIORITIES, reports::remap);
-    guarded.answer(CatalogHealContract.OPEN_REQUEST, new HealOpenings(db)::open);
-    var requests = new HealRequests(db);
+    guarded.answer(CatalogHealContract.OPEN_REQUEST, new HealRequestCreator(db)::open);
+    var requests = new HealRequestRepository(db);
     desk.answer(CatalogHealContract.FIND_REQUEST, requests::find);
     desk.answer(CatalogHealContract.LIST_REQUESTS, requests::list);
     guarded.answer(CatalogHealContract.CANCEL_REQUEST, requests::cancel);
-    var claims = new HealClaims(db.relaxed());
+    var claims = new HealClaimRepository(db.relaxed());
     guarded.answer(CatalogHealContract.CLAIM_HEALS, claims::claim);
     guarded.answer(CatalogHealContract.RENEW_HEAL, claims::renew);
     guarded.answer(CatalogHealContract.HASTEN_HEALS, claims::hasten);
-    desk.answer(CatalogHealContract.LIST_ACTIVE, new HealsAtWork(db)::list);
-    desk.answer(CatalogHealContract.GET_QUEUE, new HealClaims(counts)::queue);
+    desk.answer(CatalogHealContract.LIST_ACTIVE, new ActiveHealQuery(db)::list);
+    desk.answer(CatalogHealContract.GET_QUEUE, new HealClaimRepository(counts)::queue);
     var hinted = desk.in(Mode.HINTED);
-    hinted.answer(CatalogHealContract.MOVE_SHARDS, new HealMoves(db.keyed())::move);
-    hinted.answer(CatalogHealContract.MEND_MANY, new HealMends(db)::mend);
+    hinted.answer(CatalogHealContract.MOVE_SHARDS, new ShardLocationUpdater(db.keyed())::move);
+    hinted.answer(CatalogHealContract.MEND_MANY, new HealBatchTransaction(db)::mend);
     guarded.answer(
-        CatalogHealContract.SETTLE_HEAL, new HealSettlements(db.relaxed().keyed())::settle);
+        CatalogHealContract.SETTLE_HEAL, new HealTaskCompleter(db.relaxed().keyed())::settle);
   }
 
-  private static void answerAbsences(Desk desk, Db db, Db counts) {
+  private static void answerAbsences(CatalogDispatcher desk, Database db, Database counts) {
     var guarded = desk.in(Mode.GUARDED);
-    var absences = new AbsenceRows(db);
-    guarded.answer(CatalogAbsenceContract.LIST_ABSENCES, absences::list);
-    guarded.answer(CatalogAbsenceContract.NOTE_ABSENCES, absences::note);
-    desk.in(Mode.LASTING).answer(CatalogAbsenceContract.DECLARE_LOST, absences::declare);
-    guarded.answer(CatalogAbsenceContract.FIND_NEEDED, new AbsenceRows(counts)::needed);
-    var rebuilds = new Rebuilds(db, new HealReports(db));
-    guarded.answer(CatalogAbsenceContract.OPEN_REBUILDS, rebuilds::open);
-    guarded.answer(CatalogAbsenceContract.OPEN_TRIMS, rebuilds::openTrims);
+    var absences = new OriginOutageRepository(db);
+    guarded.answer(CatalogOutageContract.LIST_ABSENCES, absences::list);
+    guarded.answer(CatalogOutageContract.NOTE_ABSENCES, absences::note);
+    desk.in(Mode.LASTING).answer(CatalogOutageContract.DECLARE_LOST, absences::declare);
+    guarded.answer(CatalogOutageContract.FIND_NEEDED, new OriginOutageRepository(counts)::needed);
+    var rebuilds = new BackfillEnqueuer(db, new DamageReportRepository(db));
+    guarded.answer(CatalogOutageContract.OPEN_REBUILDS, rebuilds::open);
+    guarded.answer(CatalogOutageContract.OPEN_TRIMS, rebuilds::openTrims);
     guarded.answer(CatalogRegistryContract.OPEN_DEPARTED, rebuilds::openDeparted);
     var hinted = desk.in(Mode.HINTED);
-    hinted.answer(CatalogAbsenceContract.TRIM_SHARDS, new HealTrims(db)::trim);
-    var relays = new Relays(db);
-    guarded.answer(CatalogRelayContract.OPEN_RELAYS, relays::open);
-    hinted.answer(CatalogRelayContract.SWAP_SEGMENT, relays::swap);
+    hinted.answer(CatalogOutageContract.TRIM_SHARDS, new ExcessReplicaRepository(db)::trim);
+    var relays = new RestripeRepository(db);
+    guarded.answer(CatalogRestripeContract.OPEN_RELAYS, relays::open);
+    hinted.answer(CatalogRestripeContract.SWAP_SEGMENT, relays::swap);
   }
 
-  private static void answerScans(Desk desk, Db db, JsonObject config) {
+  private static void answerScans(CatalogDispatcher desk, Database db, JsonObject config) {
     var guarded = desk.in(Mode.GUARDED);
-    var scans = new Scans(db);
+    var scans = new ScanRepository(db);
     guarded.answer(CatalogScanContract.CREATE_SCAN, scans::create);
     guarded.answer(CatalogScanContract.SAVE_SCAN, scans::save);
     desk.answer(CatalogScanContract.FIND_SCAN, scans::find);
     desk.answer(CatalogScanContract.LIST_SCANS, scans::list);
     desk.answer(CatalogScanContract.LIST_ISSUES, scans::issues);
-    var extents = new Extents(db);
+    var extents = new PartitionScanRepository(db);
     guarded.answer(CatalogScanContract.LIST_EXTENTS, extents::list);
     guarded.answer(CatalogScanContract.GET_HORIZON, extents::horizon);
     guarded.answer(CatalogScanContract.LIST_SHARDS, extents::shards);
     guarded.answer(CatalogScanContract.NOTE_VERIFIED, extents::noteVerified);
     guarded.answer(CatalogPackContract.FIND_SHARDS, extents::find);
-    var packs = new PackRows(db);
+    var packs = new PackScanRepository(db);
     guarded.answer(CatalogPackContract.LIST_PACKS, packs::list);
     guarded.answer(CatalogPackContract.SUM_PACKS, packs::sum);
     guarded.answer(CatalogPackContract.LIST_RECORDS, packs::records);
     guarded.answer(CatalogPackContract.NOTE_PACKS_VERIFIED, packs::noteVerified);
-    var orphans = new Orphans(db, config.getLong("graceMillis", GRACE_MILLIS));
+    var orphans = new OrphanCandidateRepository(db, config.getLong("graceMillis", GRACE_MILLIS));
     guarded.answer(CatalogScanContract.NOTE_UNREFERENCED, orphans::note);
   }
 
-  private static void answerCollection(Desk desk, Db db, Db counts, JsonObject config) {
+  private static void answerCollection(
+      CatalogDispatcher desk, Database db, Database counts, JsonObject config) {
     long graceMillis = config.getLong("graceMillis", GRACE_MILLIS);
     var guarded = desk.in(Mode.GUARDED);
     // What is handed out to be taken away is known to be dead to the journal, too.
     var lasting = desk.in(Mode.LASTING);
-    var lease = new Lease(db, config.getLong("leaseMillis", LEASE_MILLIS));
-    guarded.answer(CatalogCollectContract.HOLD_COLLECTION, lease::hold);
-    var remnants = new Remnants(db, graceMillis);
-    guarded.answer(CatalogCollectContract.RETIRE_SEGMENTS, remnants::retire);
-    lasting.answer(CatalogCollectContract.LIST_REMNANTS, remnants::list);
-    guarded.answer(CatalogCollectContract.CONFIRM_GONE, remnants::confirm);
-    var litters = new Litters(db, graceMillis, config.getBoolean("journal", false));
-    guarded.answer(CatalogCollectContract.NOTE_PACKS, litters::notePacks);
-    guarded.answer(CatalogCollectContract.NOTE_QUARANTINE, litters::noteQuarantine);
-    lasting.answer(CatalogCollectContract.JUDGE_NAMES, litters::judge);
-    guarded.answer(CatalogCollectContract.SETTLE_NAMES, litters::settle);
-    var sparse = new SparsePacks(db);
-    guarded.answer(CatalogCollectContract.FIND_SPARSE, sparse::find);
-    desk.in(Mode.HINTED).answer(CatalogCollectContract.MOVE_RECORDS, sparse::move);
-    var brakes = new Brakes(db, graceMillis);
-    guarded.answer(CatalogCollectContract.GET_LITTER, new Brakes(counts, graceMillis)::litter);
-    guarded.answer(CatalogCollectContract.NOTE_VERDICTS, brakes::note);
-    guarded.answer(CatalogCollectContract.LIST_VERDICTS, brakes::list);
-    guarded.answer(CatalogCollectContract.SET_BRAKE, brakes::set);
+    var lease = new GcLeaseRepository(db, config.getLong("leaseMillis", LEASE_MILLIS));
+    guarded.answer(CatalogGcContract.HOLD_COLLECTION, lease::hold);
+    var remnants = new GarbageShardRepository(db, graceMillis);
+    guarded.answer(CatalogGcContract.RETIRE_SEGMENTS, remnants::retire);
+    lasting.answer(CatalogGcContract.LIST_REMNANTS, remnants::list);
+    guarded.answer(CatalogGcContract.CONFIRM_GONE, remnants::confirm);
+    var litters =
+        new OrphanLifecycleRepository(db, graceMillis, config.getBoolean("journal", false));
+    guarded.answer(CatalogGcContract.NOTE_PACKS, litters::notePacks);
+    guarded.answer(CatalogGcContract.NOTE_QUARANTINE, litters::noteQuarantine);
+    lasting.answer(CatalogGcContract.JUDGE_NAMES, litters::judge);
+    guarded.answer(CatalogGcContract.SETTLE_NAMES, litters::settle);
+    var sparse = new PackCompactionRepository(db);
+    guarded.answer(CatalogGcContract.FIND_SPARSE, sparse::find);
+    desk.in(Mode.HINTED).answer(CatalogGcContract.MOVE_RECORDS, sparse::move);
+    var brakes = new SafeModeRepository(db, graceMillis);
+    guarded.answer(
+        CatalogGcContract.GET_LITTER, new SafeModeRepository(counts, graceMillis)::litter);
+    guarded.answer(CatalogGcContract.NOTE_VERDICTS, brakes::note);
+    guarded.answer(CatalogGcContract.LIST_VERDICTS, brakes::list);
+    guarded.answer(CatalogGcContract.SET_BRAKE, brakes::set);
   }
 
-  private static void answerJournal(Desk desk, Db db, Db counts) {
+  private static void answerJournal(CatalogDispatcher desk, Database db, Database counts) {
     desk.answer(CatalogJournalContract.GET_JOURNAL_STATE, desk.changes()::state);
     desk.answer(CatalogJournalContract.READ_CHANGES, desk.changes()::read);
     desk.answer(CatalogJournalContract.SET_GUARD, desk.guard()::set);
-    var snapshots = new Snapshots(db, desk.guard());
+    var snapshots = new SnapshotRepository(db, desk.guard());
     desk.answer(CatalogJournalContract.MAKE_SNAPSHOT, snapshots::make);
     desk.answer(CatalogJournalContract.READ_SNAPSHOT, snapshots::read);
     desk.answer(CatalogJournalContract.FORGET_CHANGES, snapshots::forget);
     // What ends one goes over every shard.
-    var rebuild = new Rebuild(counts, desk.guard(), desk.changes());
+    var rebuild = new CatalogRebuildRepository(counts, desk.guard(), desk.changes());
     desk.answer(CatalogJournalContract.BEGIN_REBUILD, rebuild::begin);
     desk.answer(CatalogJournalContract.LOAD_SNAPSHOT, snapshots::load);
     desk.answer(CatalogJournalContract.REPLAY_CHANGES, rebuild::replay);

@@ -1,8 +1,9 @@
 package io.kintsugi.contract;
 
-import io.kintsugi.kernel.BlobOffer;
-import io.kintsugi.kernel.BlobTicket;
-import io.kintsugi.kernel.Call;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.stream.StreamOffer;
+import io.kintsugi.core.stream.StreamTicket;
 import java.time.Instant;
 
 /// Copies of objects on this node's own disk, for the time when no origin answers. They are never
@@ -10,20 +11,20 @@ import java.time.Instant;
 /// not change, so a copy of it is right or damaged, and cannot be old.
 public final class CacheContract {
   /// Whether a copy of this version should be offered.
-  public static final Call<WantCopy, Wanted> WANT_COPY =
-      new Call<>("cache.call.want-copy.v1", WantCopy.class, Wanted.class);
+  public static final RpcMethod<WantCopy, Wanted> WANT_COPY =
+      new RpcMethod<>("cache.call.want-copy.v1", WantCopy.class, Wanted.class);
 
-  /// Ask with [io.kintsugi.kernel.Bus#askWhile]. A stream that is aborted leaves no copy.
-  public static final Call<StoreCopy, Done> STORE_COPY =
-      new Call<>("cache.call.store-copy.v1", StoreCopy.class, Done.class);
+  /// Ask with [io.kintsugi.core.bus.MessageBus#askWhile]. A stream that is aborted leaves no copy.
+  public static final RpcMethod<StoreCopy, EmptyResponse> STORE_COPY =
+      new RpcMethod<>("cache.call.store-copy.v1", StoreCopy.class, EmptyResponse.class);
 
   /// Answers once the first bytes were verified; they follow on the ticket's stream. Fails with
   /// NOT_FOUND if there is no copy, and CORRUPT if it is damaged, in which case it is gone then.
-  public static final Call<ReadCopy, CopyOpened> READ_COPY =
-      new Call<>("cache.call.read-copy.v1", ReadCopy.class, CopyOpened.class);
+  public static final RpcMethod<ReadCopy, CopyOpened> READ_COPY =
+      new RpcMethod<>("cache.call.read-copy.v1", ReadCopy.class, CopyOpened.class);
 
-  public static final Call<GetCache, CacheView> GET_CACHE =
-      new Call<>("cache.call.get-cache.v1", GetCache.class, CacheView.class);
+  public static final RpcMethod<GetCache, CacheView> GET_CACHE =
+      new RpcMethod<>("cache.call.get-cache.v1", GetCache.class, CacheView.class);
 
   /// A version that somebody is about to read whole.
   ///
@@ -38,9 +39,9 @@ public final class CacheContract {
   public record Wanted(boolean wanted, String reason) {}
 
   /// The whole of one version.
-  public record StoreCopy(String versionId, long sizeBytes, BlobOffer body) {}
+  public record StoreCopy(String versionId, long sizeBytes, StreamOffer body) {}
 
-  public record ReadCopy(String versionId, long offset, long lengthBytes, BlobTicket into) {}
+  public record ReadCopy(String versionId, long offset, long lengthBytes, StreamTicket into) {}
 
   /// A copy that is being given out.
   ///

@@ -1,12 +1,14 @@
 package io.kintsugi.contract;
 
-import io.kintsugi.contract.CatalogHealContract.ActiveHeals;
-import io.kintsugi.contract.CatalogHealContract.HealRequest;
-import io.kintsugi.contract.CatalogHealContract.HealRequests;
-import io.kintsugi.contract.CatalogHealContract.HealResult;
-import io.kintsugi.contract.CatalogHealContract.ListActive;
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.Topic;
+import io.kintsugi.contract.catalog.CatalogHealContract.ActiveHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealRequests;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
+import io.kintsugi.contract.catalog.CatalogHealContract.ListActive;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
@@ -19,20 +21,20 @@ public final class HealContract {
   public static final Topic<DamageReported> DAMAGE_REPORTED =
       new Topic<>("heal.event.damage-reported.v1", DamageReported.class);
 
-  public static final Call<RequestHeal, HealRequest> REQUEST_HEAL =
-      new Call<>("heal.call.request-heal.v1", RequestHeal.class, HealRequest.class);
-  public static final Call<HealId, HealRequest> GET_HEAL =
-      new Call<>("heal.call.get-heal.v1", HealId.class, HealRequest.class);
-  public static final Call<ListHeals, HealRequests> LIST_HEALS =
-      new Call<>("heal.call.list-heals.v1", ListHeals.class, HealRequests.class);
-  public static final Call<HealId, HealRequest> CANCEL_HEAL =
-      new Call<>("heal.call.cancel-heal.v1", HealId.class, HealRequest.class);
-  public static final Call<ListActive, ActiveHeals> LIST_ACTIVE =
-      new Call<>("heal.call.list-active-heals.v1", ListActive.class, ActiveHeals.class);
-  public static final Call<Subsystem.Ask, Subsystem> STATUS =
-      new Call<>("heal.call.status.v1", Subsystem.Ask.class, Subsystem.class);
-  public static final Call<GetHealing, Healing> GET_HEALING =
-      new Call<>("heal.call.get-healing.v1", GetHealing.class, Healing.class);
+  public static final RpcMethod<RequestHeal, HealRequest> REQUEST_HEAL =
+      new RpcMethod<>("heal.call.request-heal.v1", RequestHeal.class, HealRequest.class);
+  public static final RpcMethod<HealId, HealRequest> GET_HEAL =
+      new RpcMethod<>("heal.call.get-heal.v1", HealId.class, HealRequest.class);
+  public static final RpcMethod<ListHeals, HealRequests> LIST_HEALS =
+      new RpcMethod<>("heal.call.list-heals.v1", ListHeals.class, HealRequests.class);
+  public static final RpcMethod<HealId, HealRequest> CANCEL_HEAL =
+      new RpcMethod<>("heal.call.cancel-heal.v1", HealId.class, HealRequest.class);
+  public static final RpcMethod<ListActive, ActiveHeals> LIST_ACTIVE =
+      new RpcMethod<>("heal.call.list-active-heals.v1", ListActive.class, ActiveHeals.class);
+  public static final RpcMethod<SubsystemStatus.Ask, SubsystemStatus> STATUS =
+      new RpcMethod<>("heal.call.status.v1", SubsystemStatus.Ask.class, SubsystemStatus.class);
+  public static final RpcMethod<GetHealing, Healing> GET_HEALING =
+      new RpcMethod<>("heal.call.get-healing.v1", GetHealing.class, Healing.class);
 
   /// A claim that ended.
   ///

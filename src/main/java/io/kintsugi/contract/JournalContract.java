@@ -1,6 +1,7 @@
 package io.kintsugi.contract;
 
-import io.kintsugi.kernel.Call;
+import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -8,20 +9,20 @@ import org.jspecify.annotations.Nullable;
 
 /// The journal: every change of the catalog, on the origins themselves.
 public final class JournalContract {
-  public static final Call<Subsystem.Ask, Subsystem> STATUS =
-      new Call<>("journal.call.status.v1", Subsystem.Ask.class, Subsystem.class);
+  public static final RpcMethod<SubsystemStatus.Ask, SubsystemStatus> STATUS =
+      new RpcMethod<>("journal.call.status.v1", SubsystemStatus.Ask.class, SubsystemStatus.class);
 
   /// Answers once every change that was committed before the question lies on enough origins.
-  public static final Call<Reach, Reached> REACH =
-      new Call<>("journal.call.reach.v1", Reach.class, Reached.class, 10_000);
+  public static final RpcMethod<Reach, Reached> REACH =
+      new RpcMethod<>("journal.call.reach.v1", Reach.class, Reached.class, 10_000);
 
-  public static final Call<GetJournal, JournalView> GET_JOURNAL =
-      new Call<>("journal.call.get-journal.v1", GetJournal.class, JournalView.class);
+  public static final RpcMethod<GetJournal, JournalView> GET_JOURNAL =
+      new RpcMethod<>("journal.call.get-journal.v1", GetJournal.class, JournalView.class);
 
   /// Begins to rebuild the catalog from the origins; [#GET_JOURNAL] tells how it goes. CONFLICT
   /// while the catalog is in use, or while a rebuild is under way.
-  public static final Call<StartRebuild, JournalView> START_REBUILD =
-      new Call<>("journal.call.start-rebuild.v1", StartRebuild.class, JournalView.class);
+  public static final RpcMethod<StartRebuild, JournalView> START_REBUILD =
+      new RpcMethod<>("journal.call.start-rebuild.v1", StartRebuild.class, JournalView.class);
 
   public record Reach() {}
 

@@ -1,18 +1,18 @@
 package io.kintsugi.contract;
 
-import io.kintsugi.kernel.Call;
+import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 
 /// This node: what runs on it, and how much it says.
 public final class MemberContract {
-  public static final Call<GetNode, Node> GET_NODE =
-      new Call<>("member.call.get-node.v1", GetNode.class, Node.class);
-  public static final Call<SetLogLevel, LogLevels> SET_LOG_LEVEL =
-      new Call<>("member.call.set-log-level.v1", SetLogLevel.class, LogLevels.class);
-  public static final Call<GetLogLevels, LogLevels> GET_LOG_LEVELS =
-      new Call<>("member.call.get-log-levels.v1", GetLogLevels.class, LogLevels.class);
+  public static final RpcMethod<GetNode, Node> GET_NODE =
+      new RpcMethod<>("member.call.get-node.v1", GetNode.class, Node.class);
+  public static final RpcMethod<SetLogLevel, LogLevels> SET_LOG_LEVEL =
+      new RpcMethod<>("member.call.set-log-level.v1", SetLogLevel.class, LogLevels.class);
+  public static final RpcMethod<GetLogLevels, LogLevels> GET_LOG_LEVELS =
+      new RpcMethod<>("member.call.get-log-levels.v1", GetLogLevels.class, LogLevels.class);
 
   public record GetNode() {}
 

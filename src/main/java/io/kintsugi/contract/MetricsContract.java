@@ -1,7 +1,8 @@
 package io.kintsugi.contract;
 
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.Topic;
+import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -12,12 +13,12 @@ public final class MetricsContract {
   public static final Topic<Usage> USAGE =
       new Topic<>("metrics.event.usage-counted.v1", Usage.class);
 
-  public static final Call<Scrape, Scraped> SCRAPE =
-      new Call<>("metrics.call.scrape.v1", Scrape.class, Scraped.class);
-  public static final Call<QueryMetrics, MetricValues> QUERY_METRICS =
-      new Call<>("metrics.call.query-metrics.v1", QueryMetrics.class, MetricValues.class);
-  public static final Call<Subsystem.Ask, Subsystem> STATUS =
-      new Call<>("metrics.call.status.v1", Subsystem.Ask.class, Subsystem.class);
+  public static final RpcMethod<Scrape, Scraped> SCRAPE =
+      new RpcMethod<>("metrics.call.scrape.v1", Scrape.class, Scraped.class);
+  public static final RpcMethod<QueryMetrics, MetricValues> QUERY_METRICS =
+      new RpcMethod<>("metrics.call.query-metrics.v1", QueryMetrics.class, MetricValues.class);
+  public static final RpcMethod<SubsystemStatus.Ask, SubsystemStatus> STATUS =
+      new RpcMethod<>("metrics.call.status.v1", SubsystemStatus.Ask.class, SubsystemStatus.class);
 
   /// Counters since the last one of the same source.
   ///

@@ -1,9 +1,12 @@
 package io.kintsugi.contract;
 
-import io.kintsugi.kernel.BlobOffer;
-import io.kintsugi.kernel.BlobTicket;
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.Topic;
+import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.Topic;
+import io.kintsugi.core.stream.StreamOffer;
+import io.kintsugi.core.stream.StreamTicket;
 import java.time.Instant;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -24,26 +27,27 @@ public final class ObjectContract {
   public static final Topic<CopyForsaken> COPY_FORSAKEN =
       new Topic<>("object.event.copy-forsaken.v1", CopyForsaken.class);
 
-  /// Ask with [io.kintsugi.kernel.Bus#askWhile]: the answer comes when the object is committed.
-  public static final Call<PutObject, Stored> PUT_OBJECT =
-      new Call<>("object.call.put-object.v1", PutObject.class, Stored.class);
+  /// Ask with [io.kintsugi.core.bus.MessageBus#askWhile]: the answer comes when the object is
+  /// committed.
+  public static final RpcMethod<PutObject, Stored> PUT_OBJECT =
+      new RpcMethod<>("object.call.put-object.v1", PutObject.class, Stored.class);
 
   /// Answers with the head at once; the bytes follow on the ticket's stream.
-  public static final Call<GetObject, Reading> GET_OBJECT =
-      new Call<>("object.call.get-object.v1", GetObject.class, Reading.class);
+  public static final RpcMethod<GetObject, Reading> GET_OBJECT =
+      new RpcMethod<>("object.call.get-object.v1", GetObject.class, Reading.class);
 
-  /// Ask with [io.kintsugi.kernel.Bus#askWhile].
-  public static final Call<PutPart, PartStored> PUT_PART =
-      new Call<>("object.call.put-part.v1", PutPart.class, PartStored.class);
+  /// Ask with [io.kintsugi.core.bus.MessageBus#askWhile].
+  public static final RpcMethod<PutPart, PartStored> PUT_PART =
+      new RpcMethod<>("object.call.put-part.v1", PutPart.class, PartStored.class);
 
-  public static final Call<CopyObject, Stored> COPY_OBJECT =
-      new Call<>("object.call.copy-object.v1", CopyObject.class, Stored.class, 3_600_000);
-  public static final Call<CopyPart, PartStored> COPY_PART =
-      new Call<>("object.call.copy-part.v1", CopyPart.class, PartStored.class, 3_600_000);
+  public static final RpcMethod<CopyObject, Stored> COPY_OBJECT =
+      new RpcMethod<>("object.call.copy-object.v1", CopyObject.class, Stored.class, 3_600_000);
+  public static final RpcMethod<CopyPart, PartStored> COPY_PART =
+      new RpcMethod<>("object.call.copy-part.v1", CopyPart.class, PartStored.class, 3_600_000);
 
   /// Reads a segment, writes it anew with its bucket's layout, and has the catalog swap the two.
-  public static final Call<RelaySegment, Relaid> RELAY_SEGMENT =
-      new Call<>("object.call.relay-segment.v1", RelaySegment.class, Relaid.class, 3_600_000);
+  public static final RpcMethod<RelaySegment, Relaid> RELAY_SEGMENT =
+      new RpcMethod<>("object.call.relay-segment.v1", RelaySegment.class, Relaid.class, 3_600_000);
 
   /// A segment to be written anew. Task and attempt are those of the claim on its heal row.
   public record RelaySegment(
@@ -69,8 +73,8 @@ public final class ObjectContract {
       @Nullable String contentType,
       Map<String, String> headers,
       Map<String, String> metadata,
-      Condition condition,
-      BlobOffer body) {
+      WritePrecondition condition,
+      StreamOffer body) {
     public PutObject {
       headers = Map.copyOf(headers);
       metadata = Map.copyOf(metadata);
@@ -78,7 +82,7 @@ public final class ObjectContract {
   }
 
   /// A PUT of an object, a part or a file of a tree, known by its body.
-  public record PutForsaken(BlobOffer body) {}
+  public record PutForsaken(StreamOffer body) {}
 
   /// A copy of an object or a part, known by the id that it was asked for with.
   public record CopyForsaken(String requestId) {}
@@ -103,7 +107,7 @@ public final class ObjectContract {
       @Nullable Long first,
       @Nullable Long last,
       @Nullable Long suffixBytes,
-      BlobTicket into) {}
+      StreamTicket into) {}
 
   /// The head of what is being read.
   ///
@@ -131,7 +135,7 @@ public final class ObjectContract {
   }
 
   public record PutPart(
-      String bucket, String key, String uploadId, int number, long sizeBytes, BlobOffer body) {}
+      String bucket, String key, String uploadId, int number, long sizeBytes, StreamOffer body) {}
 
   /// A part that is stored.
   ///
@@ -150,11 +154,11 @@ public final class ObjectContract {
       String sourceBucket,
       String sourceKey,
       @Nullable String sourceVersionId,
-      @Nullable Condition sourceCondition,
+      @Nullable WritePrecondition sourceCondition,
       String bucket,
       String key,
       @Nullable ObjectInfo info,
-      Condition condition,
+      WritePrecondition condition,
       @Nullable String requestId) {}
 
   /// Likewise a part. A range that is not wholly within the source fails with INVALID_RANGE.
@@ -162,7 +166,7 @@ public final class ObjectContract {
       String sourceBucket,
       String sourceKey,
       @Nullable String sourceVersionId,
-      @Nullable Condition sourceCondition,
+      @Nullable WritePrecondition sourceCondition,
       @Nullable Long first,
       @Nullable Long last,
       String bucket,

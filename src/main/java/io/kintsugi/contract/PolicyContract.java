@@ -1,7 +1,8 @@
 package io.kintsugi.contract;
 
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.Topic;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -13,16 +14,16 @@ public final class PolicyContract {
   public static final Topic<Policies> POLICIES_CHANGED =
       new Topic<>("policy.event.policies-changed.v1", Policies.class);
 
-  public static final Call<GetPolicies, Policies> GET_POLICIES =
-      new Call<>("policy.call.get-policies.v1", GetPolicies.class, Policies.class);
-  public static final Call<ChangeScanPolicy, Policies> CHANGE_SCAN_POLICY =
-      new Call<>("policy.call.change-scan-policy.v1", ChangeScanPolicy.class, Policies.class);
-  public static final Call<ChangeHealPolicy, Policies> CHANGE_HEAL_POLICY =
-      new Call<>("policy.call.change-heal-policy.v1", ChangeHealPolicy.class, Policies.class);
-  public static final Call<StartSystem, Policies> START_SYSTEM =
-      new Call<>("policy.call.start-system.v1", StartSystem.class, Policies.class);
-  public static final Call<StopSystem, Policies> STOP_SYSTEM =
-      new Call<>("policy.call.stop-system.v1", StopSystem.class, Policies.class);
+  public static final RpcMethod<GetPolicies, Policies> GET_POLICIES =
+      new RpcMethod<>("policy.call.get-policies.v1", GetPolicies.class, Policies.class);
+  public static final RpcMethod<ChangeScanPolicy, Policies> CHANGE_SCAN_POLICY =
+      new RpcMethod<>("policy.call.change-scan-policy.v1", ChangeScanPolicy.class, Policies.class);
+  public static final RpcMethod<ChangeHealPolicy, Policies> CHANGE_HEAL_POLICY =
+      new RpcMethod<>("policy.call.change-heal-policy.v1", ChangeHealPolicy.class, Policies.class);
+  public static final RpcMethod<StartSystem, Policies> START_SYSTEM =
+      new RpcMethod<>("policy.call.start-system.v1", StartSystem.class, Policies.class);
+  public static final RpcMethod<StopSystem, Policies> STOP_SYSTEM =
+      new RpcMethod<>("policy.call.stop-system.v1", StopSystem.class, Policies.class);
 
   public record GetPolicies() {}
 

@@ -1,8 +1,10 @@
 package io.kintsugi.contract;
 
-import io.kintsugi.contract.CatalogScanContract.Issue;
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.Topic;
+import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -16,20 +18,20 @@ public final class ScanContract {
   public static final Topic<ScanEnded> SCAN_ENDED =
       new Topic<>("scan.event.scan-ended.v1", ScanEnded.class);
 
-  public static final Call<StartScan, ScanStarted> START_SCAN =
-      new Call<>("scan.call.start-scan.v1", StartScan.class, ScanStarted.class);
-  public static final Call<ScanId, ScanStatus> GET_SCAN =
-      new Call<>("scan.call.get-scan.v1", ScanId.class, ScanStatus.class);
-  public static final Call<ListScans, ScanList> LIST_SCANS =
-      new Call<>("scan.call.list-scans.v1", ListScans.class, ScanList.class);
-  public static final Call<ScanId, ScanStatus> PAUSE_SCAN =
-      new Call<>("scan.call.pause-scan.v1", ScanId.class, ScanStatus.class);
-  public static final Call<ScanId, ScanStatus> RESUME_SCAN =
-      new Call<>("scan.call.resume-scan.v1", ScanId.class, ScanStatus.class);
-  public static final Call<ScanId, ScanStatus> CANCEL_SCAN =
-      new Call<>("scan.call.cancel-scan.v1", ScanId.class, ScanStatus.class);
-  public static final Call<Subsystem.Ask, Subsystem> STATUS =
-      new Call<>("scan.call.status.v1", Subsystem.Ask.class, Subsystem.class);
+  public static final RpcMethod<StartScan, ScanStarted> START_SCAN =
+      new RpcMethod<>("scan.call.start-scan.v1", StartScan.class, ScanStarted.class);
+  public static final RpcMethod<ScanId, ScanStatus> GET_SCAN =
+      new RpcMethod<>("scan.call.get-scan.v1", ScanId.class, ScanStatus.class);
+  public static final RpcMethod<ListScans, ScanList> LIST_SCANS =
+      new RpcMethod<>("scan.call.list-scans.v1", ListScans.class, ScanList.class);
+  public static final RpcMethod<ScanId, ScanStatus> PAUSE_SCAN =
+      new RpcMethod<>("scan.call.pause-scan.v1", ScanId.class, ScanStatus.class);
+  public static final RpcMethod<ScanId, ScanStatus> RESUME_SCAN =
+      new RpcMethod<>("scan.call.resume-scan.v1", ScanId.class, ScanStatus.class);
+  public static final RpcMethod<ScanId, ScanStatus> CANCEL_SCAN =
+      new RpcMethod<>("scan.call.cancel-scan.v1", ScanId.class, ScanStatus.class);
+  public static final RpcMethod<SubsystemStatus.Ask, SubsystemStatus> STATUS =
+      new RpcMethod<>("scan.call.status.v1", SubsystemStatus.Ask.class, SubsystemStatus.class);
 
   public record IssueFound(String scanId, Issue issue) {}
 

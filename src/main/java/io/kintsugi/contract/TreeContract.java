@@ -1,10 +1,11 @@
 package io.kintsugi.contract;
 
-import io.kintsugi.contract.FilesContract.FileStamp;
-import io.kintsugi.contract.TreeCareContract.Care;
-import io.kintsugi.kernel.BlobTicket;
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.Topic;
+import io.kintsugi.contract.TreeMaintenanceContract.Care;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.Topic;
+import io.kintsugi.core.stream.StreamTicket;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -16,30 +17,30 @@ public final class TreeContract {
       new Topic<>("tree.event.tree-changed.v1", TreeChanged.class);
 
   /// Creates a tree, or replaces what was said of one. VALIDATION_ERROR names what is wrong.
-  public static final Call<PutTree, Tree> PUT_TREE =
-      new Call<>("tree.call.put-tree.v1", PutTree.class, Tree.class);
+  public static final RpcMethod<PutTree, Tree> PUT_TREE =
+      new RpcMethod<>("tree.call.put-tree.v1", PutTree.class, Tree.class);
 
-  public static final Call<GetTree, Tree> GET_TREE =
-      new Call<>("tree.call.get-tree.v1", GetTree.class, Tree.class);
-  public static final Call<ListTrees, Trees> LIST_TREES =
-      new Call<>("tree.call.list-trees.v1", ListTrees.class, Trees.class);
+  public static final RpcMethod<GetTree, Tree> GET_TREE =
+      new RpcMethod<>("tree.call.get-tree.v1", GetTree.class, Tree.class);
+  public static final RpcMethod<ListTrees, Trees> LIST_TREES =
+      new RpcMethod<>("tree.call.list-trees.v1", ListTrees.class, Trees.class);
 
   /// Forgets a tree; no file is touched.
-  public static final Call<DeleteTree, Done> DELETE_TREE =
-      new Call<>("tree.call.delete-tree.v1", DeleteTree.class, Done.class);
+  public static final RpcMethod<DeleteTree, EmptyResponse> DELETE_TREE =
+      new RpcMethod<>("tree.call.delete-tree.v1", DeleteTree.class, EmptyResponse.class);
 
   /// UNAVAILABLE if no origin of it answers and nothing is remembered of it.
-  public static final Call<ListEntries, EntryPage> LIST_ENTRIES =
-      new Call<>("tree.call.list-entries.v1", ListEntries.class, EntryPage.class);
+  public static final RpcMethod<ListEntries, EntryPage> LIST_ENTRIES =
+      new RpcMethod<>("tree.call.list-entries.v1", ListEntries.class, EntryPage.class);
 
   /// NOT_FOUND (`what=key`) only if every origin of the tree said so; UNAVAILABLE, with the reason
   /// of each that did not answer, if nobody can know and the key is not remembered.
-  public static final Call<FindEntry, FoundEntry> FIND_ENTRY =
-      new Call<>("tree.call.find-entry.v1", FindEntry.class, FoundEntry.class);
+  public static final RpcMethod<FindEntry, FoundEntry> FIND_ENTRY =
+      new RpcMethod<>("tree.call.find-entry.v1", FindEntry.class, FoundEntry.class);
 
   /// Answers once the first bytes are here; they follow on the ticket's stream.
-  public static final Call<ReadEntry, OpenedEntry> READ_ENTRY =
-      new Call<>("tree.call.read-entry.v1", ReadEntry.class, OpenedEntry.class, 90_000);
+  public static final RpcMethod<ReadEntry, OpenedEntry> READ_ENTRY =
+      new RpcMethod<>("tree.call.read-entry.v1", ReadEntry.class, OpenedEntry.class, 90_000);
 
   public record TreeChanged(String name) {}
 
@@ -246,7 +247,7 @@ public final class TreeContract {
       @Nullable Long first,
       @Nullable Long last,
       @Nullable Long suffixBytes,
-      BlobTicket into) {}
+      StreamTicket into) {}
 
   /// What is being read.
   ///

@@ -1,12 +1,13 @@
 package io.kintsugi.contract;
 
-import io.kintsugi.contract.CatalogDeedContract.Deeds;
-import io.kintsugi.contract.CatalogDeedContract.ListDeeds;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.Silent;
-import io.kintsugi.kernel.BlobOffer;
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.Topic;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.Deeds;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ListDeeds;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.Topic;
+import io.kintsugi.core.stream.StreamOffer;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -16,20 +17,22 @@ public final class TreeWriteContract {
   public static final Topic<EntryChanged> ENTRY_CHANGED =
       new Topic<>("tree.event.entry-changed.v1", EntryChanged.class);
 
-  /// Ask with [io.kintsugi.kernel.Bus#askWhile]. The asker ends the stream only if all that was
-  /// declared of it holds; nothing is published before. The answer comes when as many copies stand
-  /// as the tree wants. UNAVAILABLE (`what=origins`), with the reason of each origin, if there
-  /// cannot be so many: then the old content stands, or, where the text says so, the new one.
-  public static final Call<PutEntry, StoredEntry> PUT_ENTRY =
-      new Call<>("tree.call.put-entry.v1", PutEntry.class, StoredEntry.class, 180_000);
+  /// Ask with [io.kintsugi.core.bus.MessageBus#askWhile]. The asker ends the stream only if all
+  /// that was declared of it holds; nothing is published before. The answer comes when as many
+  /// copies stand as the tree wants. UNAVAILABLE (`what=origins`), with the reason of each origin,
+  /// if there cannot be so many: then the old content stands, or, where the text says so, the new
+  /// one.
+  public static final RpcMethod<PutEntry, StoredEntry> PUT_ENTRY =
+      new RpcMethod<>("tree.call.put-entry.v1", PutEntry.class, StoredEntry.class, 180_000);
 
   /// Takes keys away, each by itself.
-  public static final Call<DeleteEntries, DeletedEntries> DELETE_ENTRIES =
-      new Call<>("tree.call.delete-entries.v1", DeleteEntries.class, DeletedEntries.class, 600_000);
+  public static final RpcMethod<DeleteEntries, DeletedEntries> DELETE_ENTRIES =
+      new RpcMethod<>(
+          "tree.call.delete-entries.v1", DeleteEntries.class, DeletedEntries.class, 600_000);
 
   /// What was written or deleted and has not reached every origin.
-  public static final Call<ListDeeds, Deeds> LIST_PENDING =
-      new Call<>("tree.call.list-pending.v1", ListDeeds.class, Deeds.class);
+  public static final RpcMethod<ListDeeds, Deeds> LIST_PENDING =
+      new RpcMethod<>("tree.call.list-pending.v1", ListDeeds.class, Deeds.class);
 
   /// A key that is not as it was.
   ///
@@ -42,7 +45,7 @@ public final class TreeWriteContract {
   ///
   /// @param sizeBytes exactly as many bytes must come
   public record PutEntry(
-      String bucket, String key, long sizeBytes, Condition condition, BlobOffer body) {}
+      String bucket, String key, long sizeBytes, WritePrecondition condition, StreamOffer body) {}
 
   /// A file that stands.
   ///
@@ -62,7 +65,7 @@ public final class TreeWriteContract {
     }
   }
 
-  public record DeleteEntry(String key, Condition condition) {}
+  public record DeleteEntry(String key, WritePrecondition condition) {}
 
   public record DeletedEntries(List<DeletedEntry> entries) {
     public DeletedEntries {

@@ -2,19 +2,19 @@ package io.kintsugi.driver;
 
 /// A driver could not do what it was asked; [#fault] says why.
 public final class DriverException extends Exception {
-  private final transient Fault fault;
+  private final transient DriverError fault;
 
-  public DriverException(Fault fault) {
+  public DriverException(DriverError fault) {
     super(fault.text());
     this.fault = fault;
   }
 
-  public DriverException(Fault fault, Throwable cause) {
+  public DriverException(DriverError fault, Throwable cause) {
     super(fault.text(), cause);
     this.fault = fault;
   }
 
-  public Fault fault() {
+  public DriverError fault() {
     return fault;
   }
 }

@@ -1,7 +1,7 @@
 package io.kintsugi.erasure;
 
 /// The coder that runs on every machine: one table look-up per byte and coefficient.
-final class ScalarKernel implements Kernel {
+final class ScalarKernel implements CodingKernel {
   static final ScalarKernel INSTANCE = new ScalarKernel();
 
   private ScalarKernel() {}
@@ -25,12 +25,13 @@ final class ScalarKernel implements Kernel {
   }
 
   @Override
-  public void weightedSum(Weights weights, byte[][] sources, byte[] target, int from, int to) {
-    byte[] products = Field.PRODUCTS;
+  public void weightedSum(
+      CoefficientTables weights, byte[][] sources, byte[] target, int from, int to) {
+    byte[] products = GaloisField.PRODUCTS;
     byte[] coefficients = weights.coefficients;
     for (int j = 0; j < coefficients.length; j++) {
       byte[] source = sources[j];
-      int row = (coefficients[j] & 0xff) * Field.SIZE;
+      int row = (coefficients[j] & 0xff) * GaloisField.SIZE;
       if (j == 0) {
         for (int p = from; p < to; p++) {
           target[p] = products[row + (source[p] & 0xff)];
@@ -45,7 +46,12 @@ final class ScalarKernel implements Kernel {
 
   @Override
   public void bothSums(
-      Weights weights, byte[][] sources, byte[] plain, byte[] weighted, int from, int to) {
+      CoefficientTables weights,
+      byte[][] sources,
+      byte[] plain,
+      byte[] weighted,
+      int from,
+      int to) {
     sum(weights.count(), sources, plain, from, to);
     weightedSum(weights, sources, weighted, from, to);
   }

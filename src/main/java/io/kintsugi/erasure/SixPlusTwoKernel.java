@@ -18,7 +18,7 @@ import jdk.incubator.vector.VectorSpecies;
 /// it does not inline a method of vectors that it has already compiled to much code, and gives up
 /// on a loop that is much longer than this one. In both cases each vector becomes an object on the
 /// heap, and the loop twenty times slower: measure before changing anything here.
-final class SixPlusTwoKernel implements Kernel {
+final class SixPlusTwoKernel implements CodingKernel {
   private static final VectorSpecies<Byte> SPECIES = ByteVector.SPECIES_256;
   private static final int LANES = SPECIES.length();
 
@@ -28,9 +28,9 @@ final class SixPlusTwoKernel implements Kernel {
   /// The field's polynomial without x^8, which has left the byte when it is subtracted.
   private static final byte REST = 0x1d;
 
-  private final Kernel other;
+  private final CodingKernel other;
 
-  SixPlusTwoKernel(Kernel other) {
+  SixPlusTwoKernel(CodingKernel other) {
     this.other = other;
   }
 
@@ -50,7 +50,8 @@ final class SixPlusTwoKernel implements Kernel {
   }
 
   @Override
-  public void weightedSum(Weights weights, byte[][] sources, byte[] target, int from, int to) {
+  public void weightedSum(
+      CoefficientTables weights, byte[][] sources, byte[] target, int from, int to) {
     if (!Arrays.equals(weights.coefficients, ROW)) {
       other.weightedSum(weights, sources, target, from, to);
       return;
@@ -61,7 +62,12 @@ final class SixPlusTwoKernel implements Kernel {
 
   @Override
   public void bothSums(
-      Weights weights, byte[][] sources, byte[] plain, byte[] weighted, int from, int to) {
+      CoefficientTables weights,
+      byte[][] sources,
+      byte[] plain,
+      byte[] weighted,
+      int from,
+      int to) {
     if (!Arrays.equals(weights.coefficients, ROW)) {
       other.bothSums(weights, sources, plain, weighted, from, to);
       return;

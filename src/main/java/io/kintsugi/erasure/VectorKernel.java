@@ -6,24 +6,24 @@ import jdk.incubator.vector.ByteVector;
 import jdk.incubator.vector.VectorOperators;
 import jdk.incubator.vector.VectorSpecies;
 
-/// The coder on byte vectors of one width. This class is the pattern: [VectorWidths] defines it
-/// once per width, with the species as class data, because the compiler needs the species as a
+/// The coder on byte vectors of one width. This class is the pattern: [VectorKernelFactory] defines
+/// it once per width, with the species as class data, because the compiler needs the species as a
 /// constant and one source must serve all widths.
 ///
-/// The products come from [Weights] by selection, two per byte. Selection looks at the low bits of
-/// an index only, so the low half of a byte needs no mask. The high half is shifted in words of 32
-/// bits: what comes in from the neighbouring byte lands in bits that the selection, or the table of
-/// the high half, ignores.
+/// The products come from [CoefficientTables] by selection, two per byte. Selection looks at the
+/// low bits of an index only, so the low half of a byte needs no mask. The high half is shifted in
+/// words of 32 bits: what comes in from the neighbouring byte lands in bits that the selection, or
+/// the table of the high half, ignores.
 ///
 /// All loops have the same shape, two vectors of each source at a time. The compiler gives up on
 /// longer ones, and then they are ten times slower: measure before changing anything here.
-final class VectorKernel implements Kernel {
+final class VectorKernel implements CodingKernel {
   private static final VectorSpecies<Byte> SPECIES = species();
   private static final int LANES = SPECIES.length();
   private static final int LOW_BITS = Integer.numberOfTrailingZeros(LANES);
   private static final int STEP = 2 * LANES;
-  private static final int STRIDE = Weights.STRIDE;
-  private static final int HIGH = Weights.highOffset(LANES);
+  private static final int STRIDE = CoefficientTables.STRIDE;
+  private static final int HIGH = CoefficientTables.highOffset(LANES);
 
   @Override
   public String name() {
@@ -51,7 +51,8 @@ final class VectorKernel implements Kernel {
   }
 
   @Override
-  public void weightedSum(Weights weights, byte[][] sources, byte[] target, int from, int to) {
+  public void weightedSum(
+      CoefficientTables weights, byte[][] sources, byte[] target, int from, int to) {
     byte[] tables = weights.tables;
     int count = weights.count();
     for (int p = from; p < to; p += STEP) {
@@ -73,7 +74,12 @@ final class VectorKernel implements Kernel {
 
   @Override
   public void bothSums(
-      Weights weights, byte[][] sources, byte[] plain, byte[] weighted, int from, int to) {
+      CoefficientTables weights,
+      byte[][] sources,
+      byte[] plain,
+      byte[] weighted,
+      int from,
+      int to) {
     byte[] tables = weights.tables;
     int count = weights.count();
     for (int p = from; p < to; p += STEP) {

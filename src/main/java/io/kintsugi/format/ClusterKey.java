@@ -59,7 +59,7 @@ public final class ClusterKey {
 
   /// Reads 64 hexadecimal digits. The message of a refusal does not repeat them.
   public static ClusterKey parse(String hex) {
-    Text.require(HEX_KEY.matcher(hex).matches(), "a cluster key is 64 hexadecimal digits");
+    FormatStrings.require(HEX_KEY.matcher(hex).matches(), "a cluster key is 64 hexadecimal digits");
     return new ClusterKey(HexFormat.of().parseHex(hex));
   }
 

@@ -69,16 +69,17 @@ public record JournalRecord(
   }
 
   public JournalRecord {
-    Text.require(Text.isUnicode(body), "a record's body is well-formed Unicode");
-    Text.require(entries >= 0 && firstSeq >= 0 && lastSeq >= 0, "no record counts below zero");
-    Text.require(
+    FormatStrings.require(FormatStrings.isUnicode(body), "a record's body is well-formed Unicode");
+    FormatStrings.require(
+        entries >= 0 && firstSeq >= 0 && lastSeq >= 0, "no record counts below zero");
+    FormatStrings.require(
         kind != Kind.CHANGES || lastSeq - firstSeq + 1 >= entries, "more changes than places");
   }
 
   /// The bytes of the record.
   public byte[] encode(ClusterKey key) {
     var text = body.getBytes(StandardCharsets.UTF_8);
-    Text.require(text.length <= BODY_BYTES_MAX, "a record's body is too long");
+    FormatStrings.require(text.length <= BODY_BYTES_MAX, "a record's body is too long");
     var bytes = new byte[HEADER_BYTES + text.length + TRAILER_BYTES];
     var out = ByteBuffer.wrap(bytes).putLong(MAGIC).putShort((short) FORMAT);
     out.put((byte) kind.code).position(LIFE_AT);

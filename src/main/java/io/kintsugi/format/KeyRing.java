@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 public record KeyRing(List<ClusterKey> keys) {
   public KeyRing {
     keys = List.copyOf(keys);
-    Text.require(!keys.isEmpty(), "a key ring holds at least one key");
+    FormatStrings.require(!keys.isEmpty(), "a key ring holds at least one key");
   }
 
   public static KeyRing of(ClusterKey... keys) {

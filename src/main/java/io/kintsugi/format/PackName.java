@@ -7,18 +7,18 @@ import java.util.regex.Pattern;
 /// The name of a pack: the write session of the process that wrote it, and a number that this
 /// session drew once.
 public record PackName(long session, long number) {
-  public static final String FOLDER = "packs";
+  public static final String DIRECTORY = "packs";
 
   private static final Pattern FILE = Pattern.compile("([0-9a-f]{16})-(0|[1-9][0-9]{0,17})");
 
   public PackName {
-    Text.require(number >= 0, "the number of a pack is not negative");
+    FormatStrings.require(number >= 0, "the number of a pack is not negative");
   }
 
   /// Reads a path; empty if it is no pack's.
   public static Optional<PackName> parse(String path) {
-    return path.startsWith(FOLDER + "/")
-        ? parseFileName(path.substring(FOLDER.length() + 1))
+    return path.startsWith(DIRECTORY + "/")
+        ? parseFileName(path.substring(DIRECTORY.length() + 1))
         : Optional.empty();
   }
 
@@ -33,7 +33,7 @@ public record PackName(long session, long number) {
   }
 
   public String path() {
-    return FOLDER + "/" + HexFormat.of().toHexDigits(session) + "-" + number;
+    return DIRECTORY + "/" + HexFormat.of().toHexDigits(session) + "-" + number;
   }
 
   @Override

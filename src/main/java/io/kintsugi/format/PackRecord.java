@@ -11,7 +11,7 @@ public final class PackRecord {
   private static final long MAX_BYTES = 1L << 48;
 
   /// What a file has between header and first block, and a record has not.
-  public static final int GAP_BYTES = Striping.FILE_HEADER_BYTES - ShardHeader.BYTES;
+  public static final int GAP_BYTES = StripeLayout.FILE_HEADER_BYTES - ShardHeader.BYTES;
 
   private PackRecord() {}
 
@@ -27,8 +27,8 @@ public final class PackRecord {
 
   /// Where in its record that lies which is at an offset, outside of the gap, of a file.
   public static long offset(long fileOffset) {
-    boolean inGap = fileOffset >= ShardHeader.BYTES && fileOffset < Striping.FILE_HEADER_BYTES;
-    Text.require(!inGap, "the gap of a file lies in no pack");
+    boolean inGap = fileOffset >= ShardHeader.BYTES && fileOffset < StripeLayout.FILE_HEADER_BYTES;
+    FormatStrings.require(!inGap, "the gap of a file lies in no pack");
     return fileOffset < ShardHeader.BYTES ? fileOffset : fileOffset - GAP_BYTES;
   }
 
@@ -50,10 +50,11 @@ public final class PackRecord {
   /// if they may well be.
   ///
   /// @param head its first 128 bytes, or all if there are fewer
-  public static @Nullable String objection(Names.ShardName name, byte[] head, long recordBytes) {
+  public static @Nullable String objection(
+      StoragePaths.ShardName name, byte[] head, long recordBytes) {
     return switch (ShardHeader.decode(head, 0)) {
       case ShardHeader.Decoded.Bad(var problem) ->
-          "its header is not sound: " + ShardFault.ofHeader(problem).inWords();
+          "its header is not sound: " + ShardDefect.ofHeader(problem).inWords();
       case ShardHeader.Decoded.Ok(var header) -> {
         if (!header.writeId().equals(name.writeId())) {
           yield "its header is that of another write, " + header.writeId();

@@ -12,10 +12,10 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Wants rise by offset and none is longer than [#MAX_WANT_BYTES], so one buffer serves all: `for
 /// (var want = checker.next(); want != null; want = checker.next()) checker.accept(buffer, 0,
-/// readFully(want))`. Who has the bytes as a stream uses [ShardStream]. One instance checks one
-/// shard.
+/// readFully(want))`. Who has the bytes as a stream uses [StreamingShardChecker]. One instance
+/// checks one shard.
 public final class ShardChecker {
-  public static final int MAX_WANT_BYTES = Striping.BLOCK_BYTES;
+  public static final int MAX_WANT_BYTES = StripeLayout.BLOCK_BYTES;
 
   /// How many faults a report lists; beyond, they are only counted.
   public static final int MAX_FAULTS = 256;
@@ -25,15 +25,15 @@ public final class ShardChecker {
   private final KeyRing keys;
   private final long fileBytes;
 
-  private final List<ShardFault> faults = new ArrayList<>();
-  private final Set<ShardFault.Reason> reasons = EnumSet.noneOf(ShardFault.Reason.class);
+  private final List<ShardDefect> faults = new ArrayList<>();
+  private final Set<ShardDefect.Reason> reasons = EnumSet.noneOf(ShardDefect.Reason.class);
   private long faultCount;
   private Step step = Step.HEADER;
   private int nextBlock;
   private boolean blocksSound;
   private @Nullable ShardHeader found;
   private @Nullable ShardHeader layout;
-  private @Nullable Manifest manifest;
+  private @Nullable SegmentManifest manifest;
   private @Nullable String footerSha256;
   private @Nullable ShardDigest digest;
   private @Nullable String shardSha256;
@@ -65,7 +65,7 @@ public final class ShardChecker {
   /// What should be there: whose shard, and, if the catalog was asked, its whole header.
   public record Expected(WriteId writeId, int index, @Nullable ShardHeader header) {
     /// All that a name tells.
-    public static Expected of(Names.ShardName name) {
+    public static Expected of(StoragePaths.ShardName name) {
       return new Expected(name.writeId(), name.index(), null);
     }
 
@@ -78,9 +78,9 @@ public final class ShardChecker {
     /// footer is not.
     ///
     /// So the blocks under a broken header can be judged without the catalog
-    /// ([Footer#lengthByTrailer] finds the footer).
+    /// ([ShardFooter#lengthByTrailer] finds the footer).
     public Expected learn(byte[] footer, KeyRing keys) {
-      if (Footer.decode(footer, keys) instanceof Footer.Decoded.Ok(var manifest)
+      if (ShardFooter.decode(footer, keys) instanceof ShardFooter.Decoded.Ok(var manifest)
           && manifest.draft().writeId().equals(writeId)
           && index < manifest.draft().geometry().n()) {
         return of(manifest.draft().header(index));
@@ -100,7 +100,7 @@ public final class ShardChecker {
   public @Nullable Want next() {
     var shard = layout;
     if (step == Step.HEADER) {
-      return new Want(0, Striping.FILE_HEADER_BYTES);
+      return new Want(0, StripeLayout.FILE_HEADER_BYTES);
     }
     if (step == Step.DONE || shard == null) {
       return null;
@@ -144,12 +144,12 @@ public final class ShardChecker {
   }
 
   /// What was found, once [#next] has nothing left to want.
-  public ShardReport report() {
+  public ShardCheckResult report() {
     if (next() != null) {
       throw new IllegalStateException("the check is not over");
     }
-    return new ShardReport(
-        ShardVerdict.of(reasons, depth),
+    return new ShardCheckResult(
+        ShardCheckStatus.of(reasons, depth),
         depth,
         faults,
         faultCount,
@@ -162,7 +162,7 @@ public final class ShardChecker {
   }
 
   /// Checks a whole file that is in memory.
-  public static ShardReport check(Depth depth, Expected expected, KeyRing keys, byte[] file) {
+  public static ShardCheckResult check(Depth depth, Expected expected, KeyRing keys, byte[] file) {
     var checker = new ShardChecker(depth, expected, keys, file.length);
     for (var want = checker.next(); want != null; want = checker.next()) {
       int offset = (int) Math.min(want.offset(), file.length);
@@ -176,23 +176,23 @@ public final class ShardChecker {
       judgeHeaderFields(source, offset);
       int gap = length - ShardHeader.BYTES;
       int wrong = ShardHeader.firstNonZero(source, offset + ShardHeader.BYTES, gap);
-      if (wrong >= 0 && !reasons.contains(ShardFault.Reason.HEADER_FORMAT_UNKNOWN)) {
-        fault(ShardFault.Reason.HEADER_PADDING, (long) ShardHeader.BYTES + wrong);
+      if (wrong >= 0 && !reasons.contains(ShardDefect.Reason.HEADER_FORMAT_UNKNOWN)) {
+        fault(ShardDefect.Reason.HEADER_PADDING, (long) ShardHeader.BYTES + wrong);
       }
     }
-    if (length < Striping.FILE_HEADER_BYTES) {
-      fault(ShardFault.Reason.TRUNCATED, length);
+    if (length < StripeLayout.FILE_HEADER_BYTES) {
+      fault(ShardDefect.Reason.TRUNCATED, length);
     }
     // Without a header of its own the row's will do: which blocks are still good decides how it is
     // mended.
     layout = found != null ? found : expected.header();
     var shard = layout;
-    if (shard == null || reasons.contains(ShardFault.Reason.HEADER_FORMAT_UNKNOWN)) {
+    if (shard == null || reasons.contains(ShardDefect.Reason.HEADER_FORMAT_UNKNOWN)) {
       step = Step.DONE;
       return;
     }
     if (fileBytes != shard.fileBytes()) {
-      fault(ShardFault.Reason.WRONG_SIZE, Math.min(fileBytes, shard.fileBytes()));
+      fault(ShardDefect.Reason.WRONG_SIZE, Math.min(fileBytes, shard.fileBytes()));
     }
     digest = depth == Depth.FORENSIC ? new ShardDigest(shard) : null;
     blocksSound = depth.readsBlocks() || shard.blocks() == 0;
@@ -201,15 +201,15 @@ public final class ShardChecker {
 
   private void judgeHeaderFields(byte[] source, int offset) {
     switch (ShardHeader.decode(source, offset)) {
-      case ShardHeader.Decoded.Bad(var problem) -> fault(ShardFault.ofHeader(problem), 0);
+      case ShardHeader.Decoded.Bad(var problem) -> fault(ShardDefect.ofHeader(problem), 0);
       case ShardHeader.Decoded.Ok(var header) -> {
         found = header;
         if (!header.writeId().equals(expected.writeId())) {
-          fault(ShardFault.Reason.OTHER_WRITE, 0);
+          fault(ShardDefect.Reason.OTHER_WRITE, 0);
         } else if (header.index() != expected.index()) {
-          fault(ShardFault.Reason.OTHER_INDEX, 0);
+          fault(ShardDefect.Reason.OTHER_INDEX, 0);
         } else if (expected.header() != null && !header.equals(expected.header())) {
-          fault(ShardFault.Reason.HEADER_MISMATCH, 0);
+          fault(ShardDefect.Reason.HEADER_MISMATCH, 0);
         }
       }
     }
@@ -219,14 +219,14 @@ public final class ShardChecker {
     int length = source.remaining();
     var shard = layout();
     if (length < want.length()) {
-      fault(new ShardFault(ShardFault.Reason.TRUNCATED, want.offset() + length, nextBlock));
+      fault(new ShardDefect(ShardDefect.Reason.TRUNCATED, want.offset() + length, nextBlock));
       blocksSound = false;
       step = Step.DONE;
       return;
     }
-    var verdict = Block.verify(source, shard, nextBlock);
-    if (verdict != Block.Verdict.GOOD) {
-      fault(new ShardFault(ShardFault.ofBlock(verdict), want.offset(), nextBlock));
+    var verdict = ShardBlock.verify(source, shard, nextBlock);
+    if (verdict != ShardBlock.Verdict.GOOD) {
+      fault(new ShardDefect(ShardDefect.ofBlock(verdict), want.offset(), nextBlock));
       blocksSound = false;
     }
     if (digest != null) {
@@ -239,29 +239,31 @@ public final class ShardChecker {
   private void judgeFooter(Want want, byte[] source, int offset, int length) {
     step = Step.DONE;
     if (length < want.length()) {
-      fault(ShardFault.Reason.TRUNCATED, want.offset() + length);
+      fault(ShardDefect.Reason.TRUNCATED, want.offset() + length);
       return;
     }
     footerSha256 = ShardDigest.ofFooter(source, offset, length);
-    switch (Footer.decode(source, offset, length, keys)) {
-      case Footer.Decoded.Ok(var read) -> judgeManifest(want, read);
-      case Footer.Decoded.BadChecksum() -> fault(ShardFault.Reason.FOOTER_CHECKSUM, want.offset());
-      case Footer.Decoded.BadMac() -> fault(ShardFault.Reason.FOOTER_MAC, want.offset());
-      case Footer.Decoded.UnknownKey _ ->
-          fault(ShardFault.Reason.FOOTER_KEY_UNKNOWN, want.offset());
-      case Footer.Decoded.UnknownFormat() ->
-          fault(ShardFault.Reason.FOOTER_FORMAT_UNKNOWN, want.offset());
-      case Footer.Decoded.Malformed _ -> fault(ShardFault.Reason.FOOTER_MALFORMED, want.offset());
+    switch (ShardFooter.decode(source, offset, length, keys)) {
+      case ShardFooter.Decoded.Ok(var read) -> judgeManifest(want, read);
+      case ShardFooter.Decoded.BadChecksum() ->
+          fault(ShardDefect.Reason.FOOTER_CHECKSUM, want.offset());
+      case ShardFooter.Decoded.BadMac() -> fault(ShardDefect.Reason.FOOTER_MAC, want.offset());
+      case ShardFooter.Decoded.UnknownKey _ ->
+          fault(ShardDefect.Reason.FOOTER_KEY_UNKNOWN, want.offset());
+      case ShardFooter.Decoded.UnknownFormat() ->
+          fault(ShardDefect.Reason.FOOTER_FORMAT_UNKNOWN, want.offset());
+      case ShardFooter.Decoded.Malformed _ ->
+          fault(ShardDefect.Reason.FOOTER_MALFORMED, want.offset());
     }
     if (digest != null) {
       judgeDigest(digest.finish());
     }
   }
 
-  private void judgeManifest(Want want, Manifest read) {
+  private void judgeManifest(Want want, SegmentManifest read) {
     manifest = read;
     if (!read.describes(layout())) {
-      fault(ShardFault.Reason.FOOTER_MISMATCH, want.offset());
+      fault(ShardDefect.Reason.FOOTER_MISMATCH, want.offset());
     }
   }
 
@@ -270,7 +272,7 @@ public final class ShardChecker {
     var told = manifest;
     if (told != null && told.describes(layout())) {
       if (!told.shardSha256().get(layout().index()).equals(sum)) {
-        fault(ShardFault.Reason.DIGEST_MISMATCH, 0);
+        fault(ShardDefect.Reason.DIGEST_MISMATCH, 0);
         blocksSound = false;
       }
     }
@@ -278,7 +280,8 @@ public final class ShardChecker {
 
   private boolean footerMissing() {
     var shard = layout;
-    long footerAt = shard == null ? Striping.FILE_HEADER_BYTES : shard.striping().footerOffset();
+    long footerAt =
+        shard == null ? StripeLayout.FILE_HEADER_BYTES : shard.striping().footerOffset();
     return fileBytes <= footerAt;
   }
 
@@ -290,11 +293,11 @@ public final class ShardChecker {
     return shard;
   }
 
-  private void fault(ShardFault.Reason reason, long offset) {
-    fault(new ShardFault(reason, offset, ShardFault.NO_BLOCK));
+  private void fault(ShardDefect.Reason reason, long offset) {
+    fault(new ShardDefect(reason, offset, ShardDefect.NO_BLOCK));
   }
 
-  private void fault(ShardFault fault) {
+  private void fault(ShardDefect fault) {
     reasons.add(fault.reason());
     faultCount++;
     if (faults.size() < MAX_FAULTS) {

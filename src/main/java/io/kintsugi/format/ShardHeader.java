@@ -22,12 +22,12 @@ public record ShardHeader(
   private static final byte[] MAGIC = "KTSGSHRD".getBytes(StandardCharsets.US_ASCII);
   private static final int CHECKSUM_AT = 124;
   private static final int UNNAMED_AT = 56;
-  private static final byte[] ZEROS = new byte[Striping.FILE_HEADER_BYTES];
+  private static final byte[] ZEROS = new byte[StripeLayout.FILE_HEADER_BYTES];
 
   public ShardHeader {
-    Text.require(
-        isConsistent(index, new Geometry(k, m), segmentBytes)
-            && agrees(new Striping(new Geometry(k, m), segmentBytes), blocks, lastCell)
+    FormatStrings.require(
+        isConsistent(index, new ErasureGeometry(k, m), segmentBytes)
+            && agrees(new StripeLayout(new ErasureGeometry(k, m), segmentBytes), blocks, lastCell)
             && isFooterLength(footerBytes),
         "the fields of a shard header contradict each other");
   }
@@ -50,7 +50,7 @@ public record ShardHeader(
   }
 
   /// The header of one shard of a striped segment.
-  public static ShardHeader of(WriteId writeId, int index, Striping striping, int footerBytes) {
+  public static ShardHeader of(WriteId writeId, int index, StripeLayout striping, int footerBytes) {
     return new ShardHeader(
         writeId,
         index,
@@ -62,12 +62,12 @@ public record ShardHeader(
         footerBytes);
   }
 
-  public Geometry geometry() {
-    return new Geometry(k, m);
+  public ErasureGeometry geometry() {
+    return new ErasureGeometry(k, m);
   }
 
-  public Striping striping() {
-    return new Striping(geometry(), segmentBytes);
+  public StripeLayout striping() {
+    return new StripeLayout(geometry(), segmentBytes);
   }
 
   /// Bytes of the whole shard as a file.
@@ -87,7 +87,7 @@ public record ShardHeader(
 
   /// The 4096 bytes that a file begins with: the header, then zeros.
   public byte[] encodeFileHead() {
-    return encodeInto(new byte[Striping.FILE_HEADER_BYTES]);
+    return encodeInto(new byte[StripeLayout.FILE_HEADER_BYTES]);
   }
 
   private byte[] encodeInto(byte[] target) {
@@ -95,7 +95,7 @@ public record ShardHeader(
     bytes.put(MAGIC).putShort((short) FORMAT);
     bytes.put((byte) index).put((byte) k).put((byte) m).put((byte) MATRIX).putShort((short) 0);
     bytes.putLong(writeId.session()).putLong(writeId.counter());
-    bytes.putLong(segmentBytes).putInt(Striping.PAYLOAD_BYTES).putInt(blocks).putInt(lastCell);
+    bytes.putLong(segmentBytes).putInt(StripeLayout.PAYLOAD_BYTES).putInt(blocks).putInt(lastCell);
     bytes.putInt(footerBytes).putInt(CHECKSUM_AT, checksum(target, 0));
     return target;
   }
@@ -128,11 +128,11 @@ public record ShardHeader(
     int footerBytes = bytes.getInt(52);
     boolean sound =
         bytes.getShort(14) == 0
-            && bytes.getInt(40) == Striping.PAYLOAD_BYTES
+            && bytes.getInt(40) == StripeLayout.PAYLOAD_BYTES
             && firstNonZero(source, offset + UNNAMED_AT, CHECKSUM_AT - UNNAMED_AT) < 0
-            && Geometry.isValid(k, m)
-            && isConsistent(index, new Geometry(k, m), segmentBytes)
-            && agrees(new Striping(new Geometry(k, m), segmentBytes), blocks, lastCell)
+            && ErasureGeometry.isValid(k, m)
+            && isConsistent(index, new ErasureGeometry(k, m), segmentBytes)
+            && agrees(new StripeLayout(new ErasureGeometry(k, m), segmentBytes), blocks, lastCell)
             && isFooterLength(footerBytes);
     if (!sound) {
       return new Decoded.Bad(Problem.BAD_FIELDS);
@@ -147,16 +147,16 @@ public record ShardHeader(
     return Arrays.mismatch(source, offset, offset + length, ZEROS, 0, length);
   }
 
-  private static boolean isConsistent(int index, Geometry geometry, long segmentBytes) {
-    return index >= 0 && index < geometry.n() && Striping.isValid(segmentBytes);
+  private static boolean isConsistent(int index, ErasureGeometry geometry, long segmentBytes) {
+    return index >= 0 && index < geometry.n() && StripeLayout.isValid(segmentBytes);
   }
 
-  private static boolean agrees(Striping striping, int blocks, int lastCell) {
+  private static boolean agrees(StripeLayout striping, int blocks, int lastCell) {
     return blocks == striping.stripes() && lastCell == striping.lastCell();
   }
 
   private static boolean isFooterLength(int footerBytes) {
-    return footerBytes > Footer.TRAILER_BYTES && footerBytes <= Footer.MAX_BYTES;
+    return footerBytes > ShardFooter.TRAILER_BYTES && footerBytes <= ShardFooter.MAX_BYTES;
   }
 
   private static int checksum(byte[] source, int offset) {

@@ -23,7 +23,7 @@ public record WriteId(long session, long counter) implements Comparable<WriteId>
 
   /// Whether [#parse] would take this text.
   public static boolean isValid(String text) {
-    return Text.isLowerHex(text, TEXT_CHARS);
+    return FormatStrings.isLowerHex(text, TEXT_CHARS);
   }
 
   /// The 16 bytes at an offset, as an id.

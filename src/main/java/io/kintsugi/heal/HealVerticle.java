@@ -1,8 +1,8 @@
 package io.kintsugi.heal;
 
+import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.KeyRing;
-import io.kintsugi.kernel.VertxWorld;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import org.jspecify.annotations.Nullable;
@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 /// which it proves the manifests it builds by, and the `life` of the process: what earlier lives of
 /// this node had claimed is taken up at once.
 public final class HealVerticle extends VerticleBase {
-  private @Nullable Healer healer;
+  private @Nullable HealScheduler healer;
 
   @Override
   public Future<?> start() {
@@ -26,13 +26,13 @@ public final class HealVerticle extends VerticleBase {
   }
 
   private Future<Void> start(ClusterKey key) {
-    var world = VertxWorld.of(vertx, config());
-    var life = config().getString("life", Long.toHexString(world.random().nextLong()));
-    var healing = new Healer(world, KeyRing.of(key), life);
+    var env = VertxEnvironment.of(vertx, config());
+    var life = config().getString("life", Long.toHexString(env.random().nextLong()));
+    var healing = new HealScheduler(env, KeyRing.of(key), life);
     healer = healing;
-    new HealDesk(world, healing).open();
+    new HealRequestHandler(env, healing).open();
     healing.start();
-    return world.bus().registered();
+    return env.bus().registered();
   }
 
   @Override

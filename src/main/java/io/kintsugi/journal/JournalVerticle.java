@@ -1,10 +1,10 @@
 package io.kintsugi.journal;
 
-import io.kintsugi.contract.CatalogJournalContract;
 import io.kintsugi.contract.JournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.KeyRing;
-import io.kintsugi.kernel.VertxWorld;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.nio.charset.StandardCharsets;
@@ -25,11 +25,11 @@ public final class JournalVerticle extends VerticleBase {
   private static final long SNAPSHOT_BYTES = 64L * 1024 * 1024;
   private static final long TEND_MILLIS = 30_000;
 
-  private @Nullable Journal journal;
+  private @Nullable JournalCoordinator journal;
 
   @Override
   public Future<?> start() {
-    var world = VertxWorld.of(vertx, config());
+    var env = VertxEnvironment.of(vertx, config());
     var file = Objects.requireNonNull(config().getString("keyFile"), "keyFile is missing");
     return vertx
         .fileSystem()
@@ -37,17 +37,18 @@ public final class JournalVerticle extends VerticleBase {
         .map(content ->
             KeyRing.of(ClusterKey.parse(content.toString(StandardCharsets.US_ASCII).strip())))
         .compose(keys -> {
-          var own = new Journal(world, keys, config().getLong("snapshotBytes", SNAPSHOT_BYTES));
+          var own =
+              new JournalCoordinator(env, keys, config().getLong("snapshotBytes", SNAPSHOT_BYTES));
           journal = own;
-          var bus = world.bus();
-          bus.answer(JournalContract.REACH, own::reach);
-          bus.answer(JournalContract.GET_JOURNAL, own::view);
-          bus.answer(JournalContract.START_REBUILD, own::rebuild);
-          bus.answer(JournalContract.STATUS, own::status);
-          bus.listen(CatalogJournalContract.CHANGES_MADE, _ -> own.hint());
-          world.every(LOOK_AGAIN, own::hint);
+          var bus = env.bus();
+          bus.handle(JournalContract.REACH, own::reach);
+          bus.handle(JournalContract.GET_JOURNAL, own::view);
+          bus.handle(JournalContract.START_REBUILD, own::rebuild);
+          bus.handle(JournalContract.STATUS, own::status);
+          bus.subscribe(CatalogJournalContract.CHANGES_MADE, _ -> own.hint());
+          env.every(LOOK_AGAIN, own::hint);
           var pause = Duration.ofMillis(config().getLong("tendMillis", TEND_MILLIS));
-          world.every(pause, own::tend);
+          env.every(pause, own::tend);
           return bus.registered().compose(_ -> own.start());
         });
   }

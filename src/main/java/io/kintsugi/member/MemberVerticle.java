@@ -1,7 +1,7 @@
 package io.kintsugi.member;
 
 import io.kintsugi.contract.MemberContract;
-import io.kintsugi.kernel.VertxWorld;
+import io.kintsugi.core.VertxEnvironment;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.time.Instant;
@@ -10,17 +10,17 @@ import java.time.Instant;
 public final class MemberVerticle extends VerticleBase {
   @Override
   public Future<?> start() {
-    var world = VertxWorld.of(vertx, config());
+    var env = VertxEnvironment.of(vertx, config());
     var self =
-        new Self(
-            world.node(),
+        new LocalNodeInfo(
+            env.node(),
             config().getString("version", "unknown"),
-            Instant.parse(config().getString("started", world.clock().instant().toString())),
+            Instant.parse(config().getString("started", env.clock().instant().toString())),
             vertx.sharedData().getLocalMap("kintsugi.node"),
             vertx.sharedData().getLocalMap("kintsugi.ports"));
-    world.bus().answer(MemberContract.GET_NODE, self::node);
-    world.bus().answer(MemberContract.GET_LOG_LEVELS, self::levels);
-    world.bus().answer(MemberContract.SET_LOG_LEVEL, self::setLevel);
-    return world.bus().registered();
+    env.bus().handle(MemberContract.GET_NODE, self::node);
+    env.bus().handle(MemberContract.GET_LOG_LEVELS, self::levels);
+    env.bus().handle(MemberContract.SET_LOG_LEVEL, self::setLevel);
+    return env.bus().registered();
   }
 }

@@ -4,9 +4,9 @@ import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.MetricValues;
 import io.kintsugi.contract.MetricsContract.QueryMetrics;
 import io.kintsugi.contract.MetricsContract.Scraped;
-import io.kintsugi.contract.Subsystem;
-import io.kintsugi.kernel.VertxWorld;
-import io.kintsugi.kernel.World;
+import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.VertxEnvironment;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.nio.file.Files;
@@ -19,46 +19,50 @@ public final class MetricsVerticle extends VerticleBase {
   private static final long POLL_MILLIS = 5_000;
   private static final long SAMPLE_MILLIS = 10_000;
 
-  private @Nullable ProcessFigures process;
+  private @Nullable JvmMetrics process;
 
   @Override
   public Future<?> start() {
-    var world = VertxWorld.of(vertx, config());
+    var env = VertxEnvironment.of(vertx, config());
     var poll = Duration.ofMillis(config().getLong("pollMillis", POLL_MILLIS));
     var pause = Duration.ofMillis(config().getLong("sampleMillis", SAMPLE_MILLIS));
-    var figures = new ProcessFigures();
+    var figures = new JvmMetrics();
     process = figures;
     var history =
-        new History(Math.toIntExact(History.KEPT.dividedBy(Duration.ofMillis(SAMPLE_MILLIS))));
-    var collector = new Collector(world, poll);
-    var bus = world.bus();
-    bus.answer(
+        new MetricsHistory(
+            Math.toIntExact(MetricsHistory.KEPT.dividedBy(Duration.ofMillis(SAMPLE_MILLIS))));
+    var collector = new MetricsCollector(env, poll);
+    var bus = env.bus();
+    bus.handle(
         MetricsContract.SCRAPE,
         _ -> Future.succeededFuture(new Scraped(collector.write().with(figures.text()))));
-    bus.answer(MetricsContract.QUERY_METRICS, query -> query(world, collector, history, query));
-    bus.answer(MetricsContract.STATUS, _ -> Future.succeededFuture(status(world, collector)));
+    bus.handle(MetricsContract.QUERY_METRICS, query -> query(env, collector, history, query));
+    bus.handle(MetricsContract.STATUS, _ -> Future.succeededFuture(status(env, collector)));
     collector.start();
-    var folder = config().getString("catalogFolder");
-    if (folder != null) {
-      var path = Path.of(folder);
+    var directory = config().getString("catalogFolder");
+    if (directory != null) {
+      var path = Path.of(directory);
       collector.watch(() -> vertx.executeBlocking(() -> Files.getFileStore(path).getUsableSpace()));
     }
-    world.every(pause, () -> history.add(world.clock().instant(), collector.sample()));
+    env.every(pause, () -> history.add(env.clock().instant(), collector.sample()));
     return bus.registered();
   }
 
   private static Future<MetricValues> query(
-      World world, Collector collector, History history, QueryMetrics query) {
+      RuntimeEnvironment env,
+      MetricsCollector collector,
+      MetricsHistory history,
+      QueryMetrics query) {
     return Future.succeededFuture(
-        Answers.to(query, collector.sample(), history, world.clock().instant()));
+        MetricsResponseBuilder.to(query, collector.sample(), history, env.clock().instant()));
   }
 
-  private static Subsystem status(World world, Collector collector) {
+  private static SubsystemStatus status(RuntimeEnvironment env, MetricsCollector collector) {
     var silent = collector.silent();
-    return new Subsystem(
+    return new SubsystemStatus(
         "metrics",
         "Running",
-        world.clock().instant(),
+        env.clock().instant(),
         silent.isEmpty() ? null : "no figures of " + String.join(", ", silent));
   }
 

@@ -1,10 +1,22 @@
 package io.kintsugi.object;
 
+import io.kintsugi.common.WriteSessionManager;
 import io.kintsugi.contract.ObjectContract;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.ClusterKey;
-import io.kintsugi.kernel.VertxWorld;
-import io.kintsugi.kernel.World;
-import io.kintsugi.session.WriteSessions;
+import io.kintsugi.object.read.HedgedReadController;
+import io.kintsugi.object.support.BucketConfigCache;
+import io.kintsugi.object.support.DataPathConfig;
+import io.kintsugi.object.support.DataPathContext;
+import io.kintsugi.object.support.ForegroundLoadReporter;
+import io.kintsugi.object.support.MemoryLimiter;
+import io.kintsugi.object.support.OriginStateCache;
+import io.kintsugi.object.write.ObjectCommitter;
+import io.kintsugi.object.write.PackPlacementCache;
+import io.kintsugi.object.write.PackWriteBatcher;
+import io.kintsugi.object.write.WriteJobFactory;
+import io.kintsugi.object.write.WritePipeline;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.buffer.Buffer;
@@ -20,69 +32,69 @@ import org.jspecify.annotations.Nullable;
 public final class ObjectVerticle extends VerticleBase {
   private static final int HEAP_SHARE = 4;
 
-  private final Settings settings;
-  private @Nullable WriteSessions sessions;
+  private final DataPathConfig settings;
+  private @Nullable WriteSessionManager sessions;
 
   public ObjectVerticle() {
-    this(Settings.USUAL);
+    this(DataPathConfig.USUAL);
   }
 
-  ObjectVerticle(Settings settings) {
+  ObjectVerticle(DataPathConfig settings) {
     this.settings = settings;
   }
 
   @Override
   public Future<?> start() {
-    var world = VertxWorld.of(vertx, config());
+    var env = VertxEnvironment.of(vertx, config());
     return vertx
         .fileSystem()
         .readFile(Objects.requireNonNull(config().getString("keyFile"), "keyFile is not set"))
         .map(ObjectVerticle::key)
-        .compose(key -> answer(world, key));
+        .compose(key -> answer(env, key));
   }
 
   private static ClusterKey key(Buffer file) {
     return ClusterKey.parse(file.toString().strip());
   }
 
-  private Future<Void> answer(World world, ClusterKey key) {
-    var opened = new WriteSessions(world, "object");
+  private Future<Void> answer(RuntimeEnvironment env, ClusterKey key) {
+    var opened = new WriteSessionManager(env, "object");
     sessions = opened;
-    var places = new Places(world);
-    var origins = new OriginBook(world);
-    var hedges = new Hedges(world, origins, settings.slowReadMillis() * 1_000_000);
+    var places = new PackPlacementCache(env);
+    var origins = new OriginStateCache(env);
+    var hedges = new HedgedReadController(env, origins, settings.slowReadMillis() * 1_000_000);
     hedges.start();
     var shop =
-        new Workshop(
-            world,
+        new DataPathContext(
+            env,
             config().getBoolean("packs", true) ? settings : settings.withoutPacks(),
             key,
             opened,
-            new Buckets(world),
+            new BucketConfigCache(env),
             origins,
             hedges,
             places,
-            new Packer(world, places),
-            new Admission(world, budgetBytes()));
-    var jobs = new Jobs(world);
-    var writes = new Writes(shop);
-    var commits = new Commits(shop);
-    var gets = new Gets(shop);
-    var puts = new Puts(shop, jobs, writes, commits);
-    var copies = new Copies(shop, gets, jobs, writes, commits);
-    var load = new Load(world);
+            new PackWriteBatcher(env, places),
+            new MemoryLimiter(env, budgetBytes()));
+    var jobs = new WriteJobFactory(env);
+    var writes = new WritePipeline(shop);
+    var commits = new ObjectCommitter(shop);
+    var gets = new GetObjectHandler(shop);
+    var puts = new PutObjectHandler(shop, jobs, writes, commits);
+    var copies = new CopyObjectHandler(shop, gets, jobs, writes, commits);
+    var load = new ForegroundLoadReporter(env);
     load.start();
-    var bus = world.bus();
-    bus.answer(
+    var bus = env.bus();
+    bus.handle(
         ObjectContract.PUT_OBJECT,
-        load.timing(puts::putObject, put -> put.sizeBytes() <= Load.SHORT_BYTES));
-    bus.answer(
+        load.timing(puts::putObject, put -> put.sizeBytes() <= ForegroundLoadReporter.SHORT_BYTES));
+    bus.handle(
         ObjectContract.PUT_PART,
-        load.timing(puts::putPart, part -> part.sizeBytes() <= Load.SHORT_BYTES));
-    bus.answer(ObjectContract.GET_OBJECT, load.timing(gets::getObject, _ -> true));
-    bus.answer(ObjectContract.COPY_OBJECT, copies::copyObject);
-    bus.answer(ObjectContract.COPY_PART, copies::copyPart);
-    bus.answer(ObjectContract.RELAY_SEGMENT, new Relays(shop)::relay);
+        load.timing(puts::putPart, part -> part.sizeBytes() <= ForegroundLoadReporter.SHORT_BYTES));
+    bus.handle(ObjectContract.GET_OBJECT, load.timing(gets::getObject, _ -> true));
+    bus.handle(ObjectContract.COPY_OBJECT, copies::copyObject);
+    bus.handle(ObjectContract.COPY_PART, copies::copyPart);
+    bus.handle(ObjectContract.RELAY_SEGMENT, new RestripeHandler(shop)::relay);
     // The first PUT should find a session; without a catalog yet, it opens one itself.
     opened.take();
     return bus.registered();

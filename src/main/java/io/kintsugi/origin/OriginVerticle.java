@@ -1,33 +1,44 @@
 package io.kintsugi.origin;
 
-import static io.kintsugi.contract.FilesContract.FILE_ORIGIN_CHANGED;
-import static io.kintsugi.contract.FilesContract.LIST_FILE_ORIGINS;
-import static io.kintsugi.contract.OriginContract.CHECK_ORIGIN;
-import static io.kintsugi.contract.OriginContract.LIST_ORIGINS;
-import static io.kintsugi.contract.OriginContract.ORIGIN_CHANGED;
-import static io.kintsugi.contract.OriginContract.PLACE;
-import static io.kintsugi.contract.OriginContract.REPLACE_ORIGIN;
-import static io.kintsugi.contract.OriginHealthContract.FORCE_HEALTH;
-import static io.kintsugi.contract.OriginHealthContract.GET_ORIGIN_HEALTH;
+import static io.kintsugi.contract.origin.OriginContract.CHECK_ORIGIN;
+import static io.kintsugi.contract.origin.OriginContract.LIST_ORIGINS;
+import static io.kintsugi.contract.origin.OriginContract.ORIGIN_CHANGED;
+import static io.kintsugi.contract.origin.OriginContract.PLACE;
+import static io.kintsugi.contract.origin.OriginContract.REPLACE_ORIGIN;
+import static io.kintsugi.contract.origin.OriginFileReadContract.FILE_ORIGIN_CHANGED;
+import static io.kintsugi.contract.origin.OriginFileReadContract.LIST_FILE_ORIGINS;
+import static io.kintsugi.contract.origin.OriginHealthContract.FORCE_HEALTH;
+import static io.kintsugi.contract.origin.OriginHealthContract.GET_ORIGIN_HEALTH;
 
-import io.kintsugi.contract.CatalogJournalContract;
-import io.kintsugi.contract.OriginContract.OriginState;
-import io.kintsugi.contract.OriginContract.Origins;
-import io.kintsugi.contract.OriginHealthContract;
-import io.kintsugi.contract.OriginHealthContract.AllOriginsUnhealthy;
-import io.kintsugi.contract.OriginKind;
-import io.kintsugi.driver.Driver;
-import io.kintsugi.driver.LocalDriver;
+import io.kintsugi.common.OriginRouter;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Origins;
+import io.kintsugi.contract.origin.OriginHealthContract;
+import io.kintsugi.contract.origin.OriginHealthContract.AllOriginsUnhealthy;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.Topic;
+import io.kintsugi.driver.StorageDriver;
+import io.kintsugi.driver.local.LocalDriver;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.KeyRing;
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
-import io.kintsugi.kernel.Topic;
-import io.kintsugi.kernel.VertxWorld;
-import io.kintsugi.kernel.World;
-import io.kintsugi.origin.Marking.Mark;
-import io.kintsugi.route.Route;
+import io.kintsugi.origin.config.DriverFactory;
+import io.kintsugi.origin.config.NetworkShareDriverFactory;
+import io.kintsugi.origin.config.OriginConfig;
+import io.kintsugi.origin.config.S3DriverFactory;
+import io.kintsugi.origin.placement.PoolManager;
+import io.kintsugi.origin.registry.CredentialReloader;
+import io.kintsugi.origin.registry.OriginMarkerPolicy.Mark;
+import io.kintsugi.origin.registry.OriginPreflightCheck;
+import io.kintsugi.origin.registry.OriginRegistry;
+import io.kintsugi.origin.registry.OriginViewBuilder;
+import io.kintsugi.origin.registry.RegistryRequestHandler;
+import io.kintsugi.origin.registry.UnconfiguredOriginCheck;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.buffer.Buffer;
@@ -51,33 +62,33 @@ public final class OriginVerticle extends VerticleBase {
   /// What others made of the catalog is noticed so late at most.
   private static final Duration RELOAD = Duration.ofSeconds(10);
 
-  private final Kinds kinds;
+  private final DriverFactory kinds;
   private final Map<String, OriginState> states = new TreeMap<>();
-  private @Nullable Registry known;
+  private @Nullable OriginRegistry known;
   private boolean down;
 
   public OriginVerticle() {
     this(LocalDriver::new);
   }
 
-  OriginVerticle(Function<Path, Driver> folders) {
-    kinds = Kinds.ofFolders(folders);
+  OriginVerticle(Function<Path, StorageDriver> directories) {
+    kinds = DriverFactory.ofDirectories(directories);
   }
 
   @Override
   public Future<?> start() {
-    var world = VertxWorld.of(vertx, config());
+    var env = VertxEnvironment.of(vertx, config());
     var settings = OriginConfig.parse(config());
-    kinds.with(OriginKind.S3, Buckets.maker(vertx));
-    Shares.makers(kinds);
-    return key(settings.keyFile()).compose(keys -> start(world, settings, keys));
+    kinds.with(OriginKind.S3, S3DriverFactory.maker(vertx));
+    NetworkShareDriverFactory.makers(kinds);
+    return key(settings.keyFile()).compose(keys -> start(env, settings, keys));
   }
 
-  private Future<Void> start(World world, OriginConfig settings, KeyRing keys) {
-    Runnable news = () -> noteAll(world);
+  private Future<Void> start(RuntimeEnvironment env, OriginConfig settings, KeyRing keys) {
+    Runnable news = () -> noteAll(env);
     var registry =
-        new Registry(
-            world,
+        new OriginRegistry(
+            env,
             vertx,
             config(),
             kinds,
@@ -85,28 +96,28 @@ public final class OriginVerticle extends VerticleBase {
             (member, driver, ear) -> {
               Consumer<OriginState> told = state -> context.runOnContext(_ -> ear.accept(state));
               return member.holdsFiles()
-                  ? new FilesHost(settings, member, driver, told)
-                  : new OriginHost(settings, member, keys, driver, told);
+                  ? new FileOriginHost(settings, member, driver, told)
+                  : new ShardOriginHost(settings, member, keys, driver, told);
             },
             news);
     known = registry;
-    return Missed.look(world, settings.origins())
+    return UnconfiguredOriginCheck.look(env, settings.origins())
         .compose(_ -> registry.start(settings.origins()))
         .compose(_ -> {
           requireKey(registry.states());
-          var views = new Views(world, registry, news);
-          var pool = new PoolBook(world, settings.pool(), registry, views);
-          var trial = new Trial(world, context, settings.checkTimeout(), keys);
-          answer(world, registry, pool);
-          new RegistryDesk(world, registry, trial, views).open();
+          var views = new OriginViewBuilder(env, registry, news);
+          var pool = new PoolManager(env, settings.pool(), registry, views);
+          var trial = new OriginPreflightCheck(env, context, settings.checkTimeout(), keys);
+          answer(env, registry, pool);
+          new RegistryRequestHandler(env, registry, trial, views).open();
           views.start();
           pool.start();
-          var renewal = new Renewal(world, vertx, registry);
+          var renewal = new CredentialReloader(env, vertx, registry);
           renewal.look();
-          world.every(RELOAD, () -> reload(registry, renewal));
-          world.bus().listen(CatalogJournalContract.GUARD_MOVED, _ -> reload(registry, renewal));
+          env.every(RELOAD, () -> reload(registry, renewal));
+          env.bus().subscribe(CatalogJournalContract.GUARD_MOVED, _ -> reload(registry, renewal));
           news.run();
-          return world.bus().registered();
+          return env.bus().registered();
         });
   }
 
@@ -119,7 +130,7 @@ public final class OriginVerticle extends VerticleBase {
         .filter(origin -> origin.marker().equals(Mark.KEY_MISMATCH.word()))
         .findFirst()
         .ifPresent(origin -> {
-          throw Failure.of(
+          throw KintsugiException.of(
               FailureCode.CONFLICT,
               "origin " + origin.id() + " at " + origin.path() + ": " + origin.reason(),
               "what",
@@ -127,11 +138,12 @@ public final class OriginVerticle extends VerticleBase {
         });
   }
 
-  private static void reload(Registry registry, Renewal renewal) {
+  private static void reload(OriginRegistry registry, CredentialReloader renewal) {
     renewal.look();
     registry
         .reload()
-        .onFailure(cause -> LOG.debug("origins not read again: {}", Failure.from(cause).text()));
+        .onFailure(
+            cause -> LOG.debug("origins not read again: {}", KintsugiException.from(cause).text()));
   }
 
   private Future<KeyRing> key(Path file) {
@@ -140,7 +152,7 @@ public final class OriginVerticle extends VerticleBase {
         .readFile(file.toString())
         .recover(cause ->
             Future.failedFuture(
-                Failure.of(
+                KintsugiException.of(
                     FailureCode.INVALID_REQUEST,
                     "the cluster key cannot be read: " + cause.getMessage(),
                     "what",
@@ -152,22 +164,22 @@ public final class OriginVerticle extends VerticleBase {
     try {
       return KeyRing.of(ClusterKey.parse(content.toString(StandardCharsets.US_ASCII).strip()));
     } catch (IllegalArgumentException e) {
-      throw Failure.of(
+      throw KintsugiException.of(
           FailureCode.INVALID_REQUEST, "not a cluster key: " + e.getMessage(), "what", "keyFile");
     }
   }
 
-  private void noteAll(World world) {
+  private void noteAll(RuntimeEnvironment env) {
     var registry = known;
     if (registry != null) {
       states.keySet().removeIf(id -> !registry.has(id));
-      registry.states().forEach(state -> note(world, ORIGIN_CHANGED, state));
-      registry.fileStates().forEach(state -> note(world, FILE_ORIGIN_CHANGED, state));
-      tellWhetherDown(world, registry.states());
+      registry.states().forEach(state -> note(env, ORIGIN_CHANGED, state));
+      registry.fileStates().forEach(state -> note(env, FILE_ORIGIN_CHANGED, state));
+      tellWhetherDown(env, registry.states());
     }
   }
 
-  private void note(World world, Topic<OriginState> topic, OriginState state) {
+  private void note(RuntimeEnvironment env, Topic<OriginState> topic, OriginState state) {
     var before = states.put(state.id(), state);
     if (before == null || !isSame(before, state)) {
       LOG.info(
@@ -177,21 +189,20 @@ public final class OriginVerticle extends VerticleBase {
           state.marker(),
           state.writable(),
           state.reason());
-      world.bus().publish(topic, state);
+      env.bus().publish(topic, state);
     }
   }
 
   /// That none is left to turn to is told once, until one is.
-  private void tellWhetherDown(World world, List<OriginState> ofShards) {
-    boolean isDown = Route.isDown(ofShards);
+  private void tellWhetherDown(RuntimeEnvironment env, List<OriginState> ofShards) {
+    boolean isDown = OriginRouter.isDown(ofShards);
     if (isDown && !down) {
-      var origins = Route.order(ofShards);
+      var origins = OriginRouter.order(ofShards);
       LOG.error("all origins are unhealthy, the least bad first: {}", origins);
-      world
-          .bus()
+      env.bus()
           .publish(
               OriginHealthContract.ALL_ORIGINS_UNHEALTHY,
-              new AllOriginsUnhealthy(origins, world.clock().instant()));
+              new AllOriginsUnhealthy(origins, env.clock().instant()));
     }
     down = isDown;
   }
@@ -208,26 +219,24 @@ public final class OriginVerticle extends VerticleBase {
         && String.valueOf(a.incarnation()).equals(String.valueOf(b.incarnation()));
   }
 
-  private void answer(World world, Registry registry, PoolBook pool) {
-    var bus = world.bus();
-    bus.answer(LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(registry.states())));
-    bus.answer(LIST_FILE_ORIGINS, _ -> Future.succeededFuture(new Origins(registry.fileStates())));
-    bus.answer(PLACE, wanted -> Future.succeededFuture(pool.place(wanted)));
-    bus.answer(CHECK_ORIGIN, question -> pass(world, CHECK_ORIGIN, question.originId(), question));
-    bus.answer(
-        GET_ORIGIN_HEALTH,
-        question -> pass(world, GET_ORIGIN_HEALTH, question.originId(), question));
-    bus.answer(FORCE_HEALTH, question -> pass(world, FORCE_HEALTH, question.originId(), question));
-    bus.answer(
-        REPLACE_ORIGIN, question -> pass(world, REPLACE_ORIGIN, question.originId(), question));
+  private void answer(RuntimeEnvironment env, OriginRegistry registry, PoolManager pool) {
+    var bus = env.bus();
+    bus.handle(LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(registry.states())));
+    bus.handle(LIST_FILE_ORIGINS, _ -> Future.succeededFuture(new Origins(registry.fileStates())));
+    bus.handle(PLACE, wanted -> Future.succeededFuture(pool.place(wanted)));
+    bus.handle(CHECK_ORIGIN, request -> pass(env, CHECK_ORIGIN, request.originId(), request));
+    bus.handle(
+        GET_ORIGIN_HEALTH, request -> pass(env, GET_ORIGIN_HEALTH, request.originId(), request));
+    bus.handle(FORCE_HEALTH, request -> pass(env, FORCE_HEALTH, request.originId(), request));
+    bus.handle(REPLACE_ORIGIN, request -> pass(env, REPLACE_ORIGIN, request.originId(), request));
   }
 
   private <Q extends Record, A extends Record> Future<A> pass(
-      World world, Call<Q, A> call, String originId, Q question) {
+      RuntimeEnvironment env, RpcMethod<Q, A> call, String originId, Q request) {
     if (!states.containsKey(originId)) {
       return Future.failedFuture(
-          Failure.of(FailureCode.NOT_FOUND, "no origin " + originId, "what", "origin"));
+          KintsugiException.of(FailureCode.NOT_FOUND, "no origin " + originId, "what", "origin"));
     }
-    return world.bus().ask(call.at(originId), question);
+    return env.bus().request(call.at(originId), request);
   }
 }

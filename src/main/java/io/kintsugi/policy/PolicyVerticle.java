@@ -1,8 +1,8 @@
 package io.kintsugi.policy;
 
-import io.kintsugi.contract.CatalogJournalContract;
 import io.kintsugi.contract.PolicyContract;
-import io.kintsugi.kernel.VertxWorld;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.core.VertxEnvironment;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 
@@ -10,18 +10,18 @@ import io.vertx.core.VerticleBase;
 public final class PolicyVerticle extends VerticleBase {
   @Override
   public Future<?> start() {
-    var world = VertxWorld.of(vertx, config());
-    var keeper = new Keeper(world);
+    var env = VertxEnvironment.of(vertx, config());
+    var keeper = new PolicyManager(env);
     return keeper
         .load()
         .compose(_ -> {
-          var bus = world.bus();
-          bus.listen(CatalogJournalContract.GUARD_MOVED, keeper::guardMoved);
-          bus.answer(PolicyContract.GET_POLICIES, keeper::get);
-          bus.answer(PolicyContract.CHANGE_SCAN_POLICY, keeper::changeScan);
-          bus.answer(PolicyContract.CHANGE_HEAL_POLICY, keeper::changeHeal);
-          bus.answer(PolicyContract.START_SYSTEM, keeper::startSystem);
-          bus.answer(PolicyContract.STOP_SYSTEM, keeper::stopSystem);
+          var bus = env.bus();
+          bus.subscribe(CatalogJournalContract.GUARD_MOVED, keeper::guardMoved);
+          bus.handle(PolicyContract.GET_POLICIES, keeper::get);
+          bus.handle(PolicyContract.CHANGE_SCAN_POLICY, keeper::changeScan);
+          bus.handle(PolicyContract.CHANGE_HEAL_POLICY, keeper::changeHeal);
+          bus.handle(PolicyContract.START_SYSTEM, keeper::startSystem);
+          bus.handle(PolicyContract.STOP_SYSTEM, keeper::stopSystem);
           return bus.registered();
         })
         .onSuccess(_ -> keeper.publish());

@@ -1,9 +1,28 @@
 package io.kintsugi.rest;
 
-import io.kintsugi.kernel.VertxWorld;
-import io.kintsugi.kernel.World;
-import io.kintsugi.web.Listeners;
-import io.kintsugi.web.Tally;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.rest.resource.BlockResource;
+import io.kintsugi.rest.resource.BucketResource;
+import io.kintsugi.rest.resource.CatalogResource;
+import io.kintsugi.rest.resource.GcResource;
+import io.kintsugi.rest.resource.HealResource;
+import io.kintsugi.rest.resource.HealthResource;
+import io.kintsugi.rest.resource.MetricsResource;
+import io.kintsugi.rest.resource.NodeResource;
+import io.kintsugi.rest.resource.OriginRegistryResource;
+import io.kintsugi.rest.resource.OriginResource;
+import io.kintsugi.rest.resource.PolicyResource;
+import io.kintsugi.rest.resource.ScanResource;
+import io.kintsugi.rest.resource.StaticPageResource;
+import io.kintsugi.rest.resource.SystemResource;
+import io.kintsugi.rest.resource.TreeContentResource;
+import io.kintsugi.rest.resource.TreeMaintenanceResource;
+import io.kintsugi.rest.resource.TreeResource;
+import io.kintsugi.rest.support.BlockMemoryLimiter;
+import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.web.HttpListeners;
+import io.kintsugi.web.HttpRequestMetrics;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.http.HttpHeaders;
@@ -28,63 +47,64 @@ public final class RestVerticle extends VerticleBase {
 
   @Override
   public Future<?> start() {
-    var world = VertxWorld.of(vertx, config());
+    var env = VertxEnvironment.of(vertx, config());
     var version = config().getString("version", "unknown");
     var hosts =
         config().getJsonArray("hosts", JsonArray.of("127.0.0.1", "::1")).stream()
             .map(String.class::cast)
             .toList();
-    return Pages.load(vertx, version)
-        .compose(pages -> listen(world, hosts, routes(world, version, pages)))
+    return StaticPageResource.load(vertx, version)
+        .compose(pages -> listen(env, hosts, routes(env, version, pages)))
         .onSuccess(port -> {
           vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").put("rest", port);
           LOG.info("serving rest port={} hosts={}", port, hosts);
         });
   }
 
-  static List<Route> routes(World world, String version, Pages pages) {
-    var routes = new ArrayList<Route>();
-    routes.addAll(new SystemCalls(world).routes());
-    var health = new HealthCalls(world, version);
+  static List<RestRoute> routes(RuntimeEnvironment env, String version, StaticPageResource pages) {
+    var routes = new ArrayList<RestRoute>();
+    routes.addAll(new SystemResource(env).routes());
+    var health = new HealthResource(env, version);
     routes.addAll(health.routes());
-    routes.addAll(new ScanCalls(world).routes());
-    routes.addAll(new HealCalls(world).routes());
-    routes.addAll(new PolicyCalls(world).routes());
-    routes.addAll(new MetricsCalls(world, health).routes());
-    routes.addAll(new BucketCalls(world).routes());
-    routes.addAll(new TreeCalls(world).routes());
-    routes.addAll(new TreeCareCalls(world).routes());
-    routes.addAll(new TreeContent(world).routes());
-    routes.addAll(new BlockCalls(world).routes());
-    routes.addAll(new OriginCalls(world).routes());
-    routes.addAll(new RegistryCalls(world).routes());
-    routes.addAll(new CollectionCalls(world).routes());
-    routes.addAll(new NodeCalls(world).routes());
-    routes.addAll(new CatalogCalls(world).routes());
+    routes.addAll(new ScanResource(env).routes());
+    routes.addAll(new HealResource(env).routes());
+    routes.addAll(new PolicyResource(env).routes());
+    routes.addAll(new MetricsResource(env, health).routes());
+    routes.addAll(new BucketResource(env).routes());
+    routes.addAll(new TreeResource(env).routes());
+    routes.addAll(new TreeMaintenanceResource(env).routes());
+    routes.addAll(new TreeContentResource(env).routes());
+    routes.addAll(new BlockResource(env).routes());
+    routes.addAll(new OriginResource(env).routes());
+    routes.addAll(new OriginRegistryResource(env).routes());
+    routes.addAll(new GcResource(env).routes());
+    routes.addAll(new NodeResource(env).routes());
+    routes.addAll(new CatalogResource(env).routes());
     routes.addAll(pages.routes());
     return routes;
   }
 
-  private Future<Integer> listen(World world, List<String> hosts, List<Route> routes) {
-    var edge = new Edge(world, new Tally(world, "rest"));
-    var router = router(world, edge, routes);
+  private Future<Integer> listen(
+      RuntimeEnvironment env, List<String> hosts, List<RestRoute> routes) {
+    var edge = new RestRequestPipeline(env, new HttpRequestMetrics(env, "rest"));
+    var router = router(env, edge, routes);
     var options =
         new HttpServerOptions()
             .setIdleTimeout(IDLE_SECONDS)
             .setHandle100ContinueAutomatically(true);
-    return new Listeners(vertx, options, hosts, "--http-port", router, edge::garbled)
+    return new HttpListeners(vertx, options, hosts, "--http-port", router, edge::garbled)
         .listen(config().getInteger("port", PORT));
   }
 
-  private Router router(World world, Edge edge, List<Route> routes) {
+  private Router router(RuntimeEnvironment env, RestRequestPipeline edge, List<RestRoute> routes) {
     var router = Router.router(vertx);
     var room =
-        new BlockRoom(
-            world,
-            config().getLong("blockBudgetBytes", BlockRoom.usualBytes()),
+        new BlockMemoryLimiter(
+            env,
+            config().getLong("blockBudgetBytes", BlockMemoryLimiter.usualBytes()),
             edge::refuseUnread);
     router.route().handler(edge::arrive).failureHandler(edge::refused);
-    var byPath = new LinkedHashMap<String, Map<String, Route>>();
+    var byPath = new LinkedHashMap<String, Map<String, RestRoute>>();
     for (var route : routes) {
       byPath
           .computeIfAbsent(route.pattern(), _ -> new LinkedHashMap<>())
@@ -93,10 +113,10 @@ public final class RestVerticle extends VerticleBase {
     byPath.forEach((pattern, byMethod) -> {
       var first = byMethod.values().iterator().next();
       router.route(pattern).handler(context -> edge.admit(context, first));
-      if (first.takes() == Route.Takes.BYTES) {
+      if (first.takes() == RestRoute.Takes.BYTES) {
         router.route(pattern).handler(room::admit);
       }
-      if (first.takes() != Route.Takes.STREAM) {
+      if (first.takes() != RestRoute.Takes.STREAM) {
         router.route(pattern).handler(RestVerticle::takeNoForm);
         router
             .route(pattern)

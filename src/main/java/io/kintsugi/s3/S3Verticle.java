@@ -1,7 +1,8 @@
 package io.kintsugi.s3;
 
-import io.kintsugi.kernel.VertxWorld;
-import io.kintsugi.web.Listeners;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.s3.auth.S3Credentials;
+import io.kintsugi.web.HttpListeners;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.http.HttpServerOptions;
@@ -24,7 +25,7 @@ public final class S3Verticle extends VerticleBase {
 
   @Override
   public Future<?> start() {
-    var config = S3Config.of(config());
+    var config = S3GatewayConfig.of(config());
     return secret(config)
         .compose(secret -> listen(config, secret))
         .onSuccess(port -> {
@@ -33,10 +34,10 @@ public final class S3Verticle extends VerticleBase {
         });
   }
 
-  private Future<Integer> listen(S3Config config, String secret) {
-    var world = VertxWorld.of(vertx, config());
-    var edge = new Edge(world, config, new Credentials(config.accessKey(), secret));
-    return new Listeners(
+  private Future<Integer> listen(S3GatewayConfig config, String secret) {
+    var env = VertxEnvironment.of(vertx, config());
+    var edge = new S3RequestDispatcher(env, config, new S3Credentials(config.accessKey(), secret));
+    return new HttpListeners(
             vertx,
             options(),
             config.hosts(),
@@ -47,7 +48,7 @@ public final class S3Verticle extends VerticleBase {
         .listen(config.port());
   }
 
-  private Future<String> secret(S3Config config) {
+  private Future<String> secret(S3GatewayConfig config) {
     var file = config.secretFile();
     var given = config.secretKey();
     return file == null

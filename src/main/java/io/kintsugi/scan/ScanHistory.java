@@ -1,12 +1,13 @@
 package io.kintsugi.scan;
 
-import io.kintsugi.contract.CatalogOriginContract;
-import io.kintsugi.contract.CatalogOriginContract.GetCluster;
-import io.kintsugi.contract.CatalogScanContract;
-import io.kintsugi.contract.CatalogScanContract.FindScan;
-import io.kintsugi.contract.CatalogScanContract.ScanRow;
 import io.kintsugi.contract.ScanContract.ListScans;
-import io.kintsugi.kernel.World;
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
+import io.kintsugi.contract.catalog.CatalogScanContract;
+import io.kintsugi.contract.catalog.CatalogScanContract.FindScan;
+import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.scan.task.ScanStateMachine;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -22,7 +23,7 @@ final class ScanHistory {
   /// How far back the last whole scan is looked for.
   private static final int PAGES_MAX = 20;
 
-  private final World world;
+  private final RuntimeEnvironment env;
 
   /// The last scan of everything.
   ///
@@ -41,12 +42,12 @@ final class ScanHistory {
     }
   }
 
-  ScanHistory(World world) {
-    this.world = world;
+  ScanHistory(RuntimeEnvironment env) {
+    this.env = env;
   }
 
   Future<ScanRow> find(String scanId) {
-    return world.bus().ask(CatalogScanContract.FIND_SCAN, new FindScan(scanId));
+    return env.bus().request(CatalogScanContract.FIND_SCAN, new FindScan(scanId));
   }
 
   Future<List<ScanRow>> open() {
@@ -54,10 +55,9 @@ final class ScanHistory {
   }
 
   private Future<List<ScanRow>> open(List<ScanRow> found, @Nullable String after) {
-    var question = new CatalogScanContract.ListScans(true, after, ROWS_PER_PAGE);
-    return world
-        .bus()
-        .ask(CatalogScanContract.LIST_SCANS, question)
+    var request = new CatalogScanContract.ListScans(true, after, ROWS_PER_PAGE);
+    return env.bus()
+        .request(CatalogScanContract.LIST_SCANS, request)
         .compose(page -> {
           found.addAll(page.scans());
           var next = page.nextAfter();
@@ -66,12 +66,12 @@ final class ScanHistory {
   }
 
   /// Scans as a caller wants them listed.
-  Future<Page> list(ListScans wish) {
-    var status = wish.status();
+  Future<Page> list(ListScans request) {
+    var status = request.status();
     return collect(
         new ArrayList<>(),
-        wish.after(),
-        wish.max(),
+        request.after(),
+        request.max(),
         PAGES_MAX,
         row -> status == null || row.status().equalsIgnoreCase(status));
   }
@@ -86,15 +86,14 @@ final class ScanHistory {
                 new LastWhole(
                     ended == null ? row.created() : ended, ScanRun.bookmark(row).incarnations()));
           }
-          return world
-              .bus()
-              .ask(CatalogOriginContract.GET_CLUSTER, new GetCluster())
+          return env.bus()
+              .request(CatalogOriginContract.GET_CLUSTER, new GetCluster())
               .map(cluster -> new LastWhole(cluster.created(), Map.of()));
         });
   }
 
   private static boolean isWhole(ScanRow row) {
-    return row.status().equals(Tour.COMPLETED) && ScanRun.plan(row).isWhole();
+    return row.status().equals(ScanStateMachine.COMPLETED) && ScanRun.plan(row).isWhole();
   }
 
   private Future<Page> collect(
@@ -103,10 +102,9 @@ final class ScanHistory {
       int max,
       int pagesLeft,
       Predicate<ScanRow> wanted) {
-    var question = new CatalogScanContract.ListScans(false, after, ROWS_PER_PAGE);
-    return world
-        .bus()
-        .ask(CatalogScanContract.LIST_SCANS, question)
+    var request = new CatalogScanContract.ListScans(false, after, ROWS_PER_PAGE);
+    return env.bus()
+        .request(CatalogScanContract.LIST_SCANS, request)
         .compose(page -> {
           for (var row : page.scans()) {
             if (found.size() == max) {

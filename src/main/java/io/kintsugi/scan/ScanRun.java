@@ -1,16 +1,23 @@
 package io.kintsugi.scan;
 
-import io.kintsugi.contract.CatalogScanContract;
-import io.kintsugi.contract.CatalogScanContract.FindScan;
-import io.kintsugi.contract.CatalogScanContract.Issue;
-import io.kintsugi.contract.CatalogScanContract.SaveScan;
-import io.kintsugi.contract.CatalogScanContract.ScanRow;
-import io.kintsugi.contract.Priority;
 import io.kintsugi.contract.ScanContract.ScanStatus;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
-import io.kintsugi.kernel.Json;
-import io.kintsugi.kernel.World;
+import io.kintsugi.contract.catalog.CatalogScanContract;
+import io.kintsugi.contract.catalog.CatalogScanContract.FindScan;
+import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
+import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
+import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.scan.task.CommitWatermarkCache;
+import io.kintsugi.scan.task.ScanCheckpoint;
+import io.kintsugi.scan.task.ScanEstimator;
+import io.kintsugi.scan.task.ScanSpec;
+import io.kintsugi.scan.task.ScanStateMachine;
+import io.kintsugi.scan.task.ScanTask;
+import io.kintsugi.scan.task.ScanTaskContext;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
@@ -28,15 +35,15 @@ final class ScanRun {
   private static final Logger LOG = LoggerFactory.getLogger(ScanRun.class);
   private static final Duration SAVE_AGAIN = Duration.ofSeconds(1);
 
-  private final World world;
+  private final RuntimeEnvironment env;
   private final String scanId;
-  private final ScanPlan plan;
+  private final ScanSpec plan;
   private final Priority priority;
   private final Instant created;
-  private final RowHorizon horizon;
-  private final Set<Look> looks = new LinkedHashSet<>();
+  private final CommitWatermarkCache horizon;
+  private final Set<ScanTask> looks = new LinkedHashSet<>();
   private final List<Issue> unsavedIssues = new ArrayList<>();
-  private Tour tour;
+  private ScanStateMachine tour;
   private long version;
   private long activeMillis;
   private long activeSinceNanos;
@@ -46,47 +53,48 @@ final class ScanRun {
   private int failures;
   private @Nullable Future<Void> saving;
 
-  ScanRun(World world, ScanRow row, ScanPlan plan, Tour tour) {
-    this.world = world;
+  ScanRun(RuntimeEnvironment env, ScanRow row, ScanSpec plan, ScanStateMachine tour) {
+    this.env = env;
     scanId = row.scanId();
     priority = row.priority();
     created = row.created();
-    horizon = new RowHorizon(world);
+    horizon = new CommitWatermarkCache(env);
     version = row.version();
     this.plan = plan;
     this.tour = tour;
-    activeMillis = Tour.bookmark(tour, 0).activeMillis();
+    activeMillis = ScanStateMachine.bookmark(tour, 0).activeMillis();
   }
 
   /// A row as it was found, ready to be taken up again.
-  static ScanRun of(World world, ScanRow row) {
+  static ScanRun of(RuntimeEnvironment env, ScanRow row) {
     var from = bookmark(row);
-    var waiting = new Tour.Waiting(from);
-    boolean paused = row.status().equals(Tour.PAUSED);
-    return new ScanRun(world, row, plan(row), paused ? new Tour.Paused(waiting) : waiting);
+    var waiting = new ScanStateMachine.Waiting(from);
+    boolean paused = row.status().equals(ScanStateMachine.PAUSED);
+    return new ScanRun(
+        env, row, plan(row), paused ? new ScanStateMachine.Paused(waiting) : waiting);
   }
 
-  static ScanPlan plan(ScanRow row) {
-    return Json.decode(row.definitionJson(), ScanPlan.class);
+  static ScanSpec plan(ScanRow row) {
+    return JsonCodec.decode(row.definitionJson(), ScanSpec.class);
   }
 
-  static Bookmark bookmark(ScanRow row) {
+  static ScanCheckpoint bookmark(ScanRow row) {
     var state = row.stateJson();
-    return state == null ? Bookmark.START : Json.decode(state, Bookmark.class);
+    return state == null ? ScanCheckpoint.START : JsonCodec.decode(state, ScanCheckpoint.class);
   }
 
   /// A scan that does not run in this process.
   static ScanStatus status(ScanRow row) {
     var plan = plan(row);
     var at = bookmark(row);
-    boolean completed = row.status().equals(Tour.COMPLETED);
+    boolean completed = row.status().equals(ScanStateMachine.COMPLETED);
     return new ScanStatus(
         row.scanId(),
         plan.strategy(),
         plan.mode(),
         row.priority(),
         row.status(),
-        Estimates.progress(
+        ScanEstimator.progress(
             at.figures(), at.fraction(), at.objectsTotal(), at.activeMillis(), completed),
         row.created(),
         row.ended(),
@@ -99,12 +107,12 @@ final class ScanRun {
   }
 
   /// How it stands in the way of scans that nobody asks for.
-  Unasked.Open open() {
-    boolean fresh = tour instanceof Tour.Waiting(var from) && !from.begun();
-    return new Unasked.Open(plan, fresh);
+  AutoScanPolicy.Open open() {
+    boolean fresh = tour instanceof ScanStateMachine.Waiting(var from) && !from.begun();
+    return new AutoScanPolicy.Open(plan, fresh);
   }
 
-  void warn(String what, Failure failure) {
+  void warn(String what, KintsugiException failure) {
     LOG.atWarn()
         .addKeyValue("task", scanId)
         .addKeyValue("code", failure.code())
@@ -112,11 +120,11 @@ final class ScanRun {
   }
 
   /// For a look that may read so much.
-  Errand errand(long shareBytesPerSecond) {
-    return new Errand(world, scanId, plan, shareBytesPerSecond, horizon, this::found);
+  ScanTaskContext errand(long shareBytesPerSecond) {
+    return new ScanTaskContext(env, scanId, plan, shareBytesPerSecond, horizon, this::found);
   }
 
-  ScanPlan plan() {
+  ScanSpec plan() {
     return plan;
   }
 
@@ -128,11 +136,11 @@ final class ScanRun {
     return created;
   }
 
-  Tour tour() {
+  ScanStateMachine tour() {
     return tour;
   }
 
-  Set<Look> looks() {
+  Set<ScanTask> looks() {
     return looks;
   }
 
@@ -154,7 +162,7 @@ final class ScanRun {
     return failures;
   }
 
-  void tour(Tour next) {
+  void tour(ScanStateMachine next) {
     tour = next;
     changed = true;
   }
@@ -162,12 +170,12 @@ final class ScanRun {
   /// Keeps the clock of the time that this scan really ran.
   void active(boolean now) {
     activeMillis = activeMillis();
-    activeSinceNanos = world.nanos();
+    activeSinceNanos = env.nanos();
     active = now;
   }
 
   long activeMillis() {
-    long since = active ? (world.nanos() - activeSinceNanos) / 1_000_000 : 0;
+    long since = active ? (env.nanos() - activeSinceNanos) / 1_000_000 : 0;
     return activeMillis + since;
   }
 
@@ -180,17 +188,17 @@ final class ScanRun {
   void breakOff() {
     var broken = List.copyOf(looks);
     looks.clear();
-    tour = Tour.still(tour);
-    broken.forEach(Look::cancel);
+    tour = ScanStateMachine.still(tour);
+    broken.forEach(ScanTask::cancel);
   }
 
   ScanStatus status() {
-    var at = Tour.bookmark(tour, activeMillis());
-    var inner = tour instanceof Tour.Paused(var of) ? of : tour;
-    var figures = inner instanceof Tour.Walking walk ? walk.found() : at.figures();
+    var at = ScanStateMachine.bookmark(tour, activeMillis());
+    var inner = tour instanceof ScanStateMachine.Paused(var of) ? of : tour;
+    var figures = inner instanceof ScanStateMachine.Walking walk ? walk.found() : at.figures();
     double fraction = at.fraction();
-    if (inner instanceof Tour.Walking walk) {
-      double running = looks.stream().mapToDouble(Look::fraction).sum();
+    if (inner instanceof ScanStateMachine.Walking walk) {
+      double running = looks.stream().mapToDouble(ScanTask::fraction).sum();
       fraction += running / Math.max(1, walk.leaves().size());
     }
     var word = word();
@@ -200,8 +208,12 @@ final class ScanRun {
         plan.mode(),
         priority,
         word,
-        Estimates.progress(
-            figures, fraction, at.objectsTotal(), activeMillis(), word.equals(Tour.COMPLETED)),
+        ScanEstimator.progress(
+            figures,
+            fraction,
+            at.objectsTotal(),
+            activeMillis(),
+            word.equals(ScanStateMachine.COMPLETED)),
         created,
         null,
         at.reason(),
@@ -211,7 +223,9 @@ final class ScanRun {
   /// An end counts once it is saved: who read it earlier would miss the issues that are still on
   /// their way to the catalog, and could see it taken back by a crash.
   private String word() {
-    return tour instanceof Tour.Ended && !isSaved() ? Tour.SCANNING : Tour.word(tour);
+    return tour instanceof ScanStateMachine.Ended && !isSaved()
+        ? ScanStateMachine.SCANNING
+        : ScanStateMachine.word(tour);
   }
 
   private boolean isSaved() {
@@ -230,12 +244,11 @@ final class ScanRun {
     }
     changed = false;
     var issues = List.copyOf(unsavedIssues);
-    var state = Json.text(Tour.bookmark(tour, activeMillis()));
-    var question = new SaveScan(scanId, version, Tour.word(tour), state, issues);
+    var state = JsonCodec.text(ScanStateMachine.bookmark(tour, activeMillis()));
+    var request = new SaveScan(scanId, version, ScanStateMachine.word(tour), state, issues);
     var saved =
-        world
-            .bus()
-            .ask(CatalogScanContract.SAVE_SCAN, question)
+        env.bus()
+            .request(CatalogScanContract.SAVE_SCAN, request)
             .<Void>map(row -> {
               version = row.version();
               unsavedIssues.subList(0, issues.size()).clear();
@@ -246,26 +259,25 @@ final class ScanRun {
         .onComplete(_ -> saving = null)
         .recover(cause -> {
           changed = true;
-          return recover(Failure.from(cause), state);
+          return recover(KintsugiException.from(cause), state);
         });
   }
 
-  private Future<Void> recover(Failure failure, String state) {
+  private Future<Void> recover(KintsugiException failure, String state) {
     if (failure.is(FailureCode.NOT_FOUND)) {
       return Future.failedFuture(failure);
     }
     warn("scan not saved", failure);
     if (failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.TIMEOUT)) {
-      return world
-          .bus()
-          .ask(CatalogScanContract.FIND_SCAN, new FindScan(scanId))
+      return env.bus()
+          .request(CatalogScanContract.FIND_SCAN, new FindScan(scanId))
           .compose(row -> adopt(row, state, failure));
     }
     return again();
   }
 
   /// After a save of unknown outcome: if the row has what was to be saved, it was.
-  private Future<Void> adopt(ScanRow row, String state, Failure failure) {
+  private Future<Void> adopt(ScanRow row, String state, KintsugiException failure) {
     boolean ours = state.equals(row.stateJson());
     if (!ours && row.version() != version) {
       return Future.failedFuture(failure);
@@ -276,7 +288,7 @@ final class ScanRun {
 
   private Future<Void> again() {
     var promise = Promise.<Void>promise();
-    world.after(SAVE_AGAIN, () -> save().onComplete(promise));
+    env.after(SAVE_AGAIN, () -> save().onComplete(promise));
     return promise.future();
   }
 }

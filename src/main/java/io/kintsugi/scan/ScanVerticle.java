@@ -1,23 +1,23 @@
 package io.kintsugi.scan;
 
-import io.kintsugi.kernel.VertxWorld;
+import io.kintsugi.core.VertxEnvironment;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import org.jspecify.annotations.Nullable;
 
 /// Wires the scanner to a running node.
 public final class ScanVerticle extends VerticleBase {
-  private @Nullable Scanner scanner;
+  private @Nullable ScanCoordinator scanner;
 
   @Override
   public Future<?> start() {
-    var world = VertxWorld.of(vertx, config());
-    var scanning = new Scanner(world);
+    var env = VertxEnvironment.of(vertx, config());
+    var scanning = new ScanCoordinator(env);
     scanner = scanning;
-    new ScanDesk(world, scanning).open();
-    new Outside(world).open();
+    new ScanRequestHandler(env, scanning).open();
+    new ExternalChangeVerifier(env).open();
     scanning.start();
-    return world.bus().registered();
+    return env.bus().registered();
   }
 
   @Override

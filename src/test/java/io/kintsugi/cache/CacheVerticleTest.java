@@ -10,10 +10,10 @@ import io.kintsugi.contract.CacheContract.GetCache;
 import io.kintsugi.contract.CacheContract.ReadCopy;
 import io.kintsugi.contract.CacheContract.StoreCopy;
 import io.kintsugi.contract.CacheContract.WantCopy;
-import io.kintsugi.kernel.Blobs;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
-import io.kintsugi.twin.Asker;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.stream.StreamTransport;
+import io.kintsugi.testing.Asker;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -44,9 +44,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 class CacheVerticleTest {
   private static final long LIMIT_BYTES = 4_000_000;
 
-  @TempDir private Path folder;
+  @TempDir private Path directory;
   private final Vertx vertx = Vertx.vertx();
-  private final Asker asker = Asker.in(vertx);
+  private final Asker caller = Asker.in(vertx);
   private String deployment = "";
 
   @BeforeEach
@@ -62,7 +62,7 @@ class CacheVerticleTest {
   private void start(String mode) {
     var config =
         new JsonObject()
-            .put("folder", folder.resolve("cache").toString())
+            .put("folder", directory.resolve("cache").toString())
             .put("mode", mode)
             .put("limitBytes", LIMIT_BYTES);
     deployment =
@@ -87,10 +87,10 @@ class CacheVerticleTest {
   }
 
   private void store(int number, byte[] content) {
-    asker.on(() -> {
-      var sink = asker.world().blobs().offer();
-      var question = new StoreCopy(version(number), content.length, sink.offer());
-      var stored = asker.world().bus().askWhile(sink, CacheContract.STORE_COPY, question);
+    caller.on(() -> {
+      var sink = caller.env().streams().offer();
+      var request = new StoreCopy(version(number), content.length, sink.offer());
+      var stored = caller.env().bus().requestWithBody(sink, CacheContract.STORE_COPY, request);
       for (int at = 0; at < content.length; at += 10_000) {
         sink.write(
             Buffer.buffer(Arrays.copyOfRange(content, at, Math.min(content.length, at + 10_000))));
@@ -101,21 +101,21 @@ class CacheVerticleTest {
   }
 
   private byte[] read(int number, long offset, long length) {
-    return asker
+    return caller
         .on(() -> {
-          var source = asker.world().blobs().await(Blobs.OBJECT_WINDOW_BYTES);
+          var source = caller.env().streams().await(StreamTransport.OBJECT_WINDOW_BYTES);
           source.pause();
           var all = Buffer.buffer();
           Promise<Buffer> whole = Promise.promise();
           source.exceptionHandler(whole::tryFail);
           source.endHandler(_ -> whole.tryComplete(all));
           source.handler(all::appendBuffer);
-          var question = new ReadCopy(version(number), offset, length, source.ticket());
-          return asker
-              .world()
+          var request = new ReadCopy(version(number), offset, length, source.ticket());
+          return caller
+              .env()
               .bus()
-              .ask(CacheContract.READ_COPY, question)
-              .onFailure(cause -> source.cancel(Failure.from(cause)))
+              .request(CacheContract.READ_COPY, request)
+              .onFailure(cause -> source.cancel(KintsugiException.from(cause)))
               .compose(_ -> {
                 source.resume();
                 return whole.future();
@@ -125,26 +125,29 @@ class CacheVerticleTest {
   }
 
   private CacheView view() {
-    return asker.ask(CacheContract.GET_CACHE, new GetCache());
+    return caller.ask(CacheContract.GET_CACHE, new GetCache());
   }
 
   private String want(int number, long sizeBytes) {
-    return asker
+    return caller
         .on(() ->
-            asker
-                .world()
+            caller
+                .env()
                 .bus()
-                .ask(CacheContract.WANT_COPY, new WantCopy(version(number), sizeBytes, true)))
+                .request(CacheContract.WANT_COPY, new WantCopy(version(number), sizeBytes, true)))
         .reason();
   }
 
   private Path file(int number) {
-    return folder.resolve("cache").resolve(version(number).substring(30)).resolve(version(number));
+    return directory
+        .resolve("cache")
+        .resolve(version(number).substring(30))
+        .resolve(version(number));
   }
 
   private void assertNoCopy(int number, FailureCode code) {
     assertThatThrownBy(() -> read(number, 0, 1))
-        .satisfies(e -> assertThat(Failure.from(e).is(code)).as(e.toString()).isTrue());
+        .satisfies(e -> assertThat(KintsugiException.from(e).is(code)).as(e.toString()).isTrue());
   }
 
   @ParameterizedTest
@@ -160,7 +163,8 @@ class CacheVerticleTest {
       assertThat(read(7, from, to - from)).isEqualTo(Arrays.copyOfRange(content, from, to));
     }
     assertThatThrownBy(() -> read(7, length, 1))
-        .satisfies(e -> assertThat(Failure.from(e).is(FailureCode.INVALID_RANGE)).isTrue());
+        .satisfies(
+            e -> assertThat(KintsugiException.from(e).is(FailureCode.INVALID_RANGE)).isTrue());
   }
 
   @Test
@@ -168,13 +172,13 @@ class CacheVerticleTest {
   void copiesSurviveARestart() throws Exception {
     store(1, content(1, 100_000));
     Files.writeString(file(1).resolveSibling(version(2) + ".part"), "half");
-    Files.writeString(folder.resolve("cache").resolve("readme"), "of somebody else");
+    Files.writeString(directory.resolve("cache").resolve("readme"), "of somebody else");
     restart();
     assertThat(read(1, 0, 100_000)).isEqualTo(content(1, 100_000));
     assertThat(view().copies()).isEqualTo(1);
     assertThat(file(1).resolveSibling(version(2) + ".part")).doesNotExist();
-    assertThat(folder.resolve("cache").resolve("readme")).exists();
-    assertThat(Files.getPosixFilePermissions(folder.resolve("cache")))
+    assertThat(directory.resolve("cache").resolve("readme")).exists();
+    assertThat(Files.getPosixFilePermissions(directory.resolve("cache")))
         .isEqualTo(PosixFilePermissions.fromString("rwx------"));
   }
 
@@ -187,7 +191,7 @@ class CacheVerticleTest {
     bytes[at] ^= 4;
     Files.write(file(1), bytes);
     assertThatThrownBy(() -> read(1, 0, 300_000))
-        .satisfies(e -> assertThat(Failure.from(e).is(FailureCode.CORRUPT)).isTrue());
+        .satisfies(e -> assertThat(KintsugiException.from(e).is(FailureCode.CORRUPT)).isTrue());
     assertNoCopy(1, FailureCode.NOT_FOUND);
     assertThat(view().damaged()).isEqualTo(1);
     assertThat(want(1, 300_000)).isEqualTo("wanted");
@@ -212,10 +216,10 @@ class CacheVerticleTest {
     var disk = vertx.createSharedWorkerExecutor("cache-" + deployment, 2);
     var beforeReading = hold(disk);
     Promise<CopyOpened> opened = Promise.promise();
-    asker.on(() -> {
-      var into = asker.world().blobs().await(Blobs.OBJECT_WINDOW_BYTES).ticket();
-      var question = new ReadCopy(version(1), 0, 1, into);
-      asker.world().bus().ask(CacheContract.READ_COPY, question).onComplete(opened);
+    caller.on(() -> {
+      var into = caller.env().streams().await(StreamTransport.OBJECT_WINDOW_BYTES).ticket();
+      var request = new ReadCopy(version(1), 0, 1, into);
+      caller.env().bus().request(CacheContract.READ_COPY, request).onComplete(opened);
       return Future.succeededFuture(true);
     });
     assertThat(view().damaged()).isZero();
@@ -227,7 +231,7 @@ class CacheVerticleTest {
     assertThat(want(1, 1000)).isEqualTo("there");
     beforeRemoving.countDown();
     assertThatThrownBy(() -> opened.future().await())
-        .satisfies(e -> assertThat(Failure.from(e).is(FailureCode.CORRUPT)).isTrue());
+        .satisfies(e -> assertThat(KintsugiException.from(e).is(FailureCode.CORRUPT)).isTrue());
     assertThat(want(1, 1000)).isEqualTo("wanted");
   }
 
@@ -247,20 +251,20 @@ class CacheVerticleTest {
 
   @Test
   void aReaderWhoGoesAwayLeavesTheCopy() {
-    var content = content(1, 3_900_000 / Keep.LARGEST_SHARE);
+    var content = content(1, 3_900_000 / CacheAdmissionPolicy.LARGEST_SHARE);
     for (int i = 0; i < 20; i++) {
       store(i, Arrays.copyOf(content, content.length - i));
       int number = i;
-      asker.on(() -> {
-        var source = asker.world().blobs().await(Blobs.SHARD_WINDOW_BYTES / 8);
+      caller.on(() -> {
+        var source = caller.env().streams().await(StreamTransport.SHARD_WINDOW_BYTES / 8);
         source.pause();
-        var question = new ReadCopy(version(number), 0, content.length - number, source.ticket());
-        return asker
-            .world()
+        var request = new ReadCopy(version(number), 0, content.length - number, source.ticket());
+        return caller
+            .env()
             .bus()
-            .ask(CacheContract.READ_COPY, question)
-            .onComplete(
-                _ -> source.cancel(Failure.of(FailureCode.CANCELLED, "the client went away")));
+            .request(CacheContract.READ_COPY, request)
+            .onComplete(_ ->
+                source.cancel(KintsugiException.of(FailureCode.CANCELLED, "the client went away")));
       });
     }
     assertThat(read(19, 0, content.length - 19)).hasSize(content.length - 19);
@@ -313,10 +317,11 @@ class CacheVerticleTest {
   void aStreamThatIsBrokenOffOrOfAnotherLengthLeavesNoCopy() {
     for (long claimed : new long[] {99, 101}) {
       assertThatThrownBy(() ->
-              asker.on(() -> {
-                var sink = asker.world().blobs().offer();
-                var question = new StoreCopy(version(1), claimed, sink.offer());
-                var stored = asker.world().bus().askWhile(sink, CacheContract.STORE_COPY, question);
+              caller.on(() -> {
+                var sink = caller.env().streams().offer();
+                var request = new StoreCopy(version(1), claimed, sink.offer());
+                var stored =
+                    caller.env().bus().requestWithBody(sink, CacheContract.STORE_COPY, request);
                 sink.write(Buffer.buffer(new byte[100]));
                 sink.end();
                 return stored;
@@ -324,12 +329,13 @@ class CacheVerticleTest {
           .isInstanceOf(Exception.class);
     }
     assertThatThrownBy(() ->
-            asker.on(() -> {
-              var sink = asker.world().blobs().offer();
-              var question = new StoreCopy(version(1), 1000, sink.offer());
-              var stored = asker.world().bus().askWhile(sink, CacheContract.STORE_COPY, question);
+            caller.on(() -> {
+              var sink = caller.env().streams().offer();
+              var request = new StoreCopy(version(1), 1000, sink.offer());
+              var stored =
+                  caller.env().bus().requestWithBody(sink, CacheContract.STORE_COPY, request);
               sink.write(Buffer.buffer(new byte[100]));
-              sink.abort(Failure.of(FailureCode.CANCELLED, "the client went away"));
+              sink.abort(KintsugiException.of(FailureCode.CANCELLED, "the client went away"));
               return stored;
             }))
         .isInstanceOf(Exception.class);

@@ -1,57 +1,57 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogAbsenceContract.DECLARE_LOST;
-import static io.kintsugi.contract.CatalogAbsenceContract.FIND_NEEDED;
-import static io.kintsugi.contract.CatalogAbsenceContract.LIST_ABSENCES;
-import static io.kintsugi.contract.CatalogAbsenceContract.NOTE_ABSENCES;
-import static io.kintsugi.contract.CatalogAbsenceContract.OPEN_REBUILDS;
-import static io.kintsugi.contract.CatalogAbsenceContract.OPEN_TRIMS;
-import static io.kintsugi.contract.CatalogAbsenceContract.TRIM_SHARDS;
-import static io.kintsugi.contract.CatalogContract.CHANGE_BUCKET;
-import static io.kintsugi.contract.CatalogContract.COMMIT_OBJECT;
-import static io.kintsugi.contract.CatalogContract.DELETE_OBJECTS;
-import static io.kintsugi.contract.CatalogContract.FIND_OBJECT;
-import static io.kintsugi.contract.CatalogHealContract.CLAIM_HEALS;
-import static io.kintsugi.contract.CatalogHealContract.MOVE_SHARDS;
-import static io.kintsugi.contract.CatalogHealContract.REPORT_DAMAGE;
-import static io.kintsugi.contract.CatalogHealContract.SETTLE_HEAL;
-import static io.kintsugi.contract.CatalogRelayContract.OPEN_RELAYS;
-import static io.kintsugi.contract.CatalogRelayContract.SWAP_SEGMENT;
+import static io.kintsugi.contract.catalog.CatalogContract.CHANGE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
+import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogHealContract.CLAIM_HEALS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.MOVE_SHARDS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.REPORT_DAMAGE;
+import static io.kintsugi.contract.catalog.CatalogHealContract.SETTLE_HEAL;
+import static io.kintsugi.contract.catalog.CatalogOutageContract.DECLARE_LOST;
+import static io.kintsugi.contract.catalog.CatalogOutageContract.FIND_NEEDED;
+import static io.kintsugi.contract.catalog.CatalogOutageContract.LIST_ABSENCES;
+import static io.kintsugi.contract.catalog.CatalogOutageContract.NOTE_ABSENCES;
+import static io.kintsugi.contract.catalog.CatalogOutageContract.OPEN_REBUILDS;
+import static io.kintsugi.contract.catalog.CatalogOutageContract.OPEN_TRIMS;
+import static io.kintsugi.contract.catalog.CatalogOutageContract.TRIM_SHARDS;
+import static io.kintsugi.contract.catalog.CatalogRestripeContract.OPEN_RELAYS;
+import static io.kintsugi.contract.catalog.CatalogRestripeContract.SWAP_SEGMENT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogAbsenceContract.Absence;
-import io.kintsugi.contract.CatalogAbsenceContract.DeclareLost;
-import io.kintsugi.contract.CatalogAbsenceContract.FindNeeded;
-import io.kintsugi.contract.CatalogAbsenceContract.ListAbsences;
-import io.kintsugi.contract.CatalogAbsenceContract.NoteAbsences;
-import io.kintsugi.contract.CatalogAbsenceContract.OpenRebuilds;
-import io.kintsugi.contract.CatalogAbsenceContract.OpenTrims;
-import io.kintsugi.contract.CatalogAbsenceContract.RebuildsOpened;
-import io.kintsugi.contract.CatalogAbsenceContract.Spot;
-import io.kintsugi.contract.CatalogAbsenceContract.Trim;
-import io.kintsugi.contract.CatalogAbsenceContract.TrimShards;
-import io.kintsugi.contract.CatalogContract.ChangeBucket;
-import io.kintsugi.contract.CatalogContract.DeleteKey;
-import io.kintsugi.contract.CatalogContract.DeleteObjects;
-import io.kintsugi.contract.CatalogContract.FindObject;
-import io.kintsugi.contract.CatalogHealContract.ClaimHeals;
-import io.kintsugi.contract.CatalogHealContract.Damage;
-import io.kintsugi.contract.CatalogHealContract.HealTask;
-import io.kintsugi.contract.CatalogHealContract.Move;
-import io.kintsugi.contract.CatalogHealContract.MoveShards;
-import io.kintsugi.contract.CatalogHealContract.ReportDamage;
-import io.kintsugi.contract.CatalogHealContract.SettleHeal;
-import io.kintsugi.contract.CatalogHealContract.ShardsMoved;
-import io.kintsugi.contract.CatalogRelayContract.OpenRelays;
-import io.kintsugi.contract.CatalogRelayContract.SwapSegment;
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Evidence;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Location;
-import io.kintsugi.contract.Packed;
-import io.kintsugi.contract.Segment;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogContract.ChangeBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
+import io.kintsugi.contract.catalog.CatalogHealContract.Move;
+import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
+import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.catalog.CatalogHealContract.SettleHeal;
+import io.kintsugi.contract.catalog.CatalogHealContract.ShardsMoved;
+import io.kintsugi.contract.catalog.CatalogOutageContract.Absence;
+import io.kintsugi.contract.catalog.CatalogOutageContract.DeclareLost;
+import io.kintsugi.contract.catalog.CatalogOutageContract.FindNeeded;
+import io.kintsugi.contract.catalog.CatalogOutageContract.ListAbsences;
+import io.kintsugi.contract.catalog.CatalogOutageContract.NoteAbsences;
+import io.kintsugi.contract.catalog.CatalogOutageContract.OpenRebuilds;
+import io.kintsugi.contract.catalog.CatalogOutageContract.OpenTrims;
+import io.kintsugi.contract.catalog.CatalogOutageContract.RebuildsOpened;
+import io.kintsugi.contract.catalog.CatalogOutageContract.Spot;
+import io.kintsugi.contract.catalog.CatalogOutageContract.Trim;
+import io.kintsugi.contract.catalog.CatalogOutageContract.TrimShards;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.OpenRelays;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.sql.SQLException;
@@ -141,11 +141,11 @@ class CatalogAbsenceIT {
     return house.ask(CLAIM_HEALS, new ClaimHeals("me", 10, 60_000, false, null)).tasks().getFirst();
   }
 
-  private static Location fresh(int index, String origin) {
-    return new Location(index, house.id(session), origin, House.ORIGIN_INCARNATION, true);
+  private static ShardLocation fresh(int index, String origin) {
+    return new ShardLocation(index, house.id(session), origin, House.ORIGIN_INCARNATION, true);
   }
 
-  private static MoveShards add(HealTask task, Location... copies) {
+  private static MoveShards add(HealTask task, ShardLocation... copies) {
     return new MoveShards(
         session,
         task.taskId(),
@@ -169,7 +169,7 @@ class CatalogAbsenceIT {
     assertThat(house.sql("SELECT redundancy FROM heal_task")).isZero();
     var task = claim();
     assertThat(task.cause()).isEqualTo("absent");
-    assertThat(task.known()).extracting(Damage::evidence).containsExactly(Evidence.ABSENT);
+    assertThat(task.known()).extracting(Damage::evidence).containsExactly(ShardStatus.ABSENT);
     var copy = fresh(1, "o5");
     assertThat(house.ask(MOVE_SHARDS, add(task, copy)).movedIndexes()).containsExactly(1);
     assertThat(house.ask(MOVE_SHARDS, add(task, copy)).movedIndexes())
@@ -245,8 +245,8 @@ class CatalogAbsenceIT {
         .as("its origin is back")
         .isEmpty();
     absent("o1");
-    var first = house.bus.ask(MOVE_SHARDS, add(task, fresh(1, "o5")));
-    var second = house.bus.ask(MOVE_SHARDS, add(task, fresh(1, "o6")));
+    var first = house.bus.request(MOVE_SHARDS, add(task, fresh(1, "o5")));
+    var second = house.bus.request(MOVE_SHARDS, add(task, fresh(1, "o6")));
     int added =
         House.await(first).movedIndexes().size() + House.await(second).movedIndexes().size();
     assertThat(added).as("of two at once one is added").isEqualTo(1);
@@ -311,28 +311,28 @@ class CatalogAbsenceIT {
         .containsExactlyInAnyOrder(original.attemptId(), added.attemptId());
   }
 
-  private static void damaged(HealTask task, Location copy) {
+  private static void damaged(HealTask task, ShardLocation copy) {
     var damage =
         new Damage(
             task.segment().writeId(),
             copy.index(),
             copy.attemptId(),
             copy.originId(),
-            Evidence.CORRUPT,
+            ShardStatus.CORRUPT,
             false,
             "");
     house.ask(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
   }
 
-  private static List<String> trim(HealTask task, Location drop, Location keep) {
-    var question =
+  private static List<String> trim(HealTask task, ShardLocation drop, ShardLocation keep) {
+    var request =
         new TrimShards(
             session,
             task.taskId(),
             task.attempt(),
             task.segment().writeId(),
             List.of(new Trim(1, drop.attemptId(), keep.attemptId())));
-    return house.ask(TRIM_SHARDS, question).attemptIds();
+    return house.ask(TRIM_SHARDS, request).attemptIds();
   }
 
   @Test
@@ -350,10 +350,12 @@ class CatalogAbsenceIT {
 
   /// A segment as it is written when origins are away.
   private Segment narrow(String key) {
-    house.ask(CHANGE_BUCKET, new ChangeBucket(bucket, new Layout(4, 1), null, null, null, null));
-    var segment = house.segment(session, 0, 0, 200_000, new Layout(2, 1));
     house.ask(
-        COMMIT_OBJECT, House.commitment(session, bucket, key, Condition.NONE, List.of(segment)));
+        CHANGE_BUCKET, new ChangeBucket(bucket, new ErasureLayout(4, 1), null, null, null, null));
+    var segment = house.segment(session, 0, 0, 200_000, new ErasureLayout(2, 1));
+    house.ask(
+        COMMIT_OBJECT,
+        House.commitment(session, bucket, key, WritePrecondition.NONE, List.of(segment)));
     return segment(key);
   }
 
@@ -365,7 +367,7 @@ class CatalogAbsenceIT {
     assertThat(house.ask(OPEN_RELAYS, new OpenRelays(5, null, 1_000)).opened()).isEqualTo(1);
     var task = claim();
     assertThat(task.cause()).isEqualTo("relay");
-    var wide = house.segment(session, 0, 0, 200_000, new Layout(4, 1));
+    var wide = house.segment(session, 0, 0, 200_000, new ErasureLayout(4, 1));
     var swap = new SwapSegment(session, task.taskId(), task.attempt(), old.writeId(), wide);
     assertThat(house.ask(SWAP_SEGMENT, swap).swapped()).isTrue();
     assertThat(house.ask(SWAP_SEGMENT, swap).swapped()).as("asked again").isTrue();
@@ -382,7 +384,7 @@ class CatalogAbsenceIT {
     var old = narrow("k");
     house.ask(OPEN_RELAYS, new OpenRelays(5, null, 1_000));
     var task = claim();
-    var wide = house.segment(session, 0, 0, 200_000, new Layout(4, 1));
+    var wide = house.segment(session, 0, 0, 200_000, new ErasureLayout(4, 1));
     var stranger = new SwapSegment(session, task.taskId(), task.attempt() + 1, old.writeId(), wide);
     assertThat(house.refusal(SWAP_SEGMENT, stranger).detail("what")).isEqualTo("claim");
     house.put(session, bucket, "k");
@@ -400,18 +402,18 @@ class CatalogAbsenceIT {
     house.sql(
         "INSERT INTO unreferenced (origin_id, name, state) VALUES ('o0', '%s', 'condemned')"
             .formatted(pack));
-    var wide = house.segment(session, 0, 0, 200_000, new Layout(4, 1));
+    var wide = house.segment(session, 0, 0, 200_000, new ErasureLayout(4, 1));
     var places = new ArrayList<>(wide.locations());
     var first = places.getFirst();
     places.set(
         0,
-        new Location(
+        new ShardLocation(
             0,
             first.attemptId(),
             "o0",
             first.incarnation(),
             true,
-            new Packed(pack, 0, wide.shardBytes())));
+            new PackLocation(pack, 0, wide.shardBytes())));
     var swap =
         new SwapSegment(
             session, task.taskId(), task.attempt(), old.writeId(), wide.withLocations(places));
@@ -426,22 +428,23 @@ class CatalogAbsenceIT {
     var old = narrow("k");
     house.ask(OPEN_RELAYS, new OpenRelays(5, null, 1_000));
     var task = claim();
-    var wide = house.segment(session, 0, 0, 200_000, new Layout(4, 1));
+    var wide = house.segment(session, 0, 0, 200_000, new ErasureLayout(4, 1));
     var swap = new SwapSegment(session, task.taskId(), task.attempt(), old.writeId(), wide);
     try (var connection = house.connect();
         var statement = connection.createStatement()) {
       connection.setAutoCommit(false);
       statement.execute(
           "SELECT 1 FROM segment WHERE write_id = '%s' FOR UPDATE".formatted(old.writeId()));
-      var swapped = house.bus.ask(SWAP_SEGMENT, swap);
+      var swapped = house.bus.request(SWAP_SEGMENT, swap);
       house.awaitWaiting(1);
       var change =
           delete
-              ? house.bus.ask(
+              ? house.bus.request(
                   DELETE_OBJECTS,
-                  new DeleteObjects(bucket, List.of(new DeleteKey("k", null, Condition.NONE))))
-              : house.bus.ask(
-                  COMMIT_OBJECT, house.commitment(session, bucket, "k", Condition.NONE));
+                  new DeleteObjects(
+                      bucket, List.of(new DeleteKey("k", null, WritePrecondition.NONE))))
+              : house.bus.request(
+                  COMMIT_OBJECT, house.commitment(session, bucket, "k", WritePrecondition.NONE));
       house.awaitWaiting(2);
       connection.rollback();
       assertThat(House.await(swapped).swapped()).isTrue();
@@ -494,7 +497,7 @@ class CatalogAbsenceIT {
   private static Damage missing(Segment segment) {
     var lost = segment.locations().get(1);
     return new Damage(
-        segment.writeId(), 1, lost.attemptId(), lost.originId(), Evidence.MISSING, false, "");
+        segment.writeId(), 1, lost.attemptId(), lost.originId(), ShardStatus.MISSING, false, "");
   }
 
   /// How many shards a heal moved, while its object was overwritten or deleted.
@@ -507,15 +510,16 @@ class CatalogAbsenceIT {
             task.attempt(),
             task.segment().writeId(),
             List.of(new Move(task.known().getFirst().attemptId(), fresh(1, "o5"))));
-    var heal = healFirst ? house.bus.ask(MOVE_SHARDS, move) : null;
-    var next = house.commitment(session, bucket, key, Condition.NONE);
+    var heal = healFirst ? house.bus.request(MOVE_SHARDS, move) : null;
+    var next = house.commitment(session, bucket, key, WritePrecondition.NONE);
     var change =
         delete
-            ? house.bus.ask(
+            ? house.bus.request(
                 DELETE_OBJECTS,
-                new DeleteObjects(bucket, List.of(new DeleteKey(key, null, Condition.NONE))))
-            : house.bus.ask(COMMIT_OBJECT, next);
-    int moved = moved(heal == null ? house.bus.ask(MOVE_SHARDS, move) : heal);
+                new DeleteObjects(
+                    bucket, List.of(new DeleteKey(key, null, WritePrecondition.NONE))))
+            : house.bus.request(COMMIT_OBJECT, next);
+    int moved = moved(heal == null ? house.bus.request(MOVE_SHARDS, move) : heal);
     House.await(change);
     if (delete) {
       assertThat(house.refusal(FIND_OBJECT, new FindObject(bucket, key, null)).code())
@@ -530,7 +534,7 @@ class CatalogAbsenceIT {
   private static int moved(Future<ShardsMoved> heal) {
     try {
       return House.await(heal).movedIndexes().size();
-    } catch (Failure lost) {
+    } catch (KintsugiException lost) {
       assertThat(lost.code()).isEqualTo(FailureCode.CONFLICT);
       return 0;
     }

@@ -1,38 +1,38 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogContract.CLOSE_SESSION;
-import static io.kintsugi.contract.CatalogContract.FIND_OBJECT;
-import static io.kintsugi.contract.CatalogContract.OPEN_SESSION;
-import static io.kintsugi.contract.CatalogHealContract.CLAIM_HEALS;
-import static io.kintsugi.contract.CatalogHealContract.FIND_REQUEST;
-import static io.kintsugi.contract.CatalogHealContract.GET_QUEUE;
-import static io.kintsugi.contract.CatalogHealContract.HASTEN_HEALS;
-import static io.kintsugi.contract.CatalogHealContract.LIST_ACTIVE;
-import static io.kintsugi.contract.CatalogHealContract.MOVE_SHARDS;
-import static io.kintsugi.contract.CatalogHealContract.OPEN_REQUEST;
-import static io.kintsugi.contract.CatalogHealContract.RENEW_HEAL;
-import static io.kintsugi.contract.CatalogHealContract.REPORT_DAMAGE;
-import static io.kintsugi.contract.CatalogHealContract.SETTLE_HEAL;
+import static io.kintsugi.contract.catalog.CatalogContract.CLOSE_SESSION;
+import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.OPEN_SESSION;
+import static io.kintsugi.contract.catalog.CatalogHealContract.CLAIM_HEALS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.FIND_REQUEST;
+import static io.kintsugi.contract.catalog.CatalogHealContract.GET_QUEUE;
+import static io.kintsugi.contract.catalog.CatalogHealContract.HASTEN_HEALS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.LIST_ACTIVE;
+import static io.kintsugi.contract.catalog.CatalogHealContract.MOVE_SHARDS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.OPEN_REQUEST;
+import static io.kintsugi.contract.catalog.CatalogHealContract.RENEW_HEAL;
+import static io.kintsugi.contract.catalog.CatalogHealContract.REPORT_DAMAGE;
+import static io.kintsugi.contract.catalog.CatalogHealContract.SETTLE_HEAL;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogContract.CloseSession;
-import io.kintsugi.contract.CatalogContract.FindObject;
-import io.kintsugi.contract.CatalogContract.OpenSession;
-import io.kintsugi.contract.CatalogHealContract.ClaimHeals;
-import io.kintsugi.contract.CatalogHealContract.Damage;
-import io.kintsugi.contract.CatalogHealContract.FindRequest;
-import io.kintsugi.contract.CatalogHealContract.GetQueue;
-import io.kintsugi.contract.CatalogHealContract.HastenHeals;
-import io.kintsugi.contract.CatalogHealContract.HealTask;
-import io.kintsugi.contract.CatalogHealContract.ListActive;
-import io.kintsugi.contract.CatalogHealContract.MoveShards;
-import io.kintsugi.contract.CatalogHealContract.OpenRequest;
-import io.kintsugi.contract.CatalogHealContract.RenewHeal;
-import io.kintsugi.contract.CatalogHealContract.ReportDamage;
-import io.kintsugi.contract.CatalogHealContract.SettleHeal;
-import io.kintsugi.contract.Evidence;
-import io.kintsugi.contract.Priority;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.OpenSession;
+import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.FindRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.GetQueue;
+import io.kintsugi.contract.catalog.CatalogHealContract.HastenHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
+import io.kintsugi.contract.catalog.CatalogHealContract.ListActive;
+import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
+import io.kintsugi.contract.catalog.CatalogHealContract.OpenRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
+import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.catalog.CatalogHealContract.SettleHeal;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.core.FailureCode;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -81,7 +81,13 @@ class CatalogClaimsIT {
     var at = segment.locations().getFirst();
     var damage =
         new Damage(
-            segment.writeId(), 0, at.attemptId(), at.originId(), Evidence.MISSING, false, "gone");
+            segment.writeId(),
+            0,
+            at.attemptId(),
+            at.originId(),
+            ShardStatus.MISSING,
+            false,
+            "gone");
     house.ask(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", "scan-1", null));
   }
 
@@ -251,10 +257,10 @@ class CatalogClaimsIT {
     damaged("a");
     damaged("b");
     var known = claim("me", 1).getFirst();
-    var answerLost = claim("me", 1).getFirst();
+    var responseLost = claim("me", 1).getFirst();
     var holding = List.of(known.taskId());
     var mine = house.ask(CLAIM_HEALS, new ClaimHeals("me", 9, LEASE, false, holding)).tasks();
-    assertThat(mine).extracting(HealTask::taskId).containsExactly(answerLost.taskId());
+    assertThat(mine).extracting(HealTask::taskId).containsExactly(responseLost.taskId());
     assertThat(mine.getFirst().attempt()).isEqualTo(2);
     assertThat(house.ask(CLAIM_HEALS, new ClaimHeals("you", 9, LEASE, false, List.of())).tasks())
         .isEmpty();

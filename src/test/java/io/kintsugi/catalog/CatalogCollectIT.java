@@ -1,81 +1,82 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogCollectContract.CONFIRM_GONE;
-import static io.kintsugi.contract.CatalogCollectContract.GET_LITTER;
-import static io.kintsugi.contract.CatalogCollectContract.HOLD_COLLECTION;
-import static io.kintsugi.contract.CatalogCollectContract.JUDGE_NAMES;
-import static io.kintsugi.contract.CatalogCollectContract.LIST_REMNANTS;
-import static io.kintsugi.contract.CatalogCollectContract.LIST_VERDICTS;
-import static io.kintsugi.contract.CatalogCollectContract.NOTE_PACKS;
-import static io.kintsugi.contract.CatalogCollectContract.NOTE_QUARANTINE;
-import static io.kintsugi.contract.CatalogCollectContract.NOTE_VERDICTS;
-import static io.kintsugi.contract.CatalogCollectContract.RETIRE_SEGMENTS;
-import static io.kintsugi.contract.CatalogCollectContract.SETTLE_NAMES;
-import static io.kintsugi.contract.CatalogCollectContract.SET_BRAKE;
-import static io.kintsugi.contract.CatalogContract.CHANGE_BUCKET;
-import static io.kintsugi.contract.CatalogContract.CLOSE_SESSION;
-import static io.kintsugi.contract.CatalogContract.COMMIT_OBJECT;
-import static io.kintsugi.contract.CatalogContract.DELETE_OBJECTS;
-import static io.kintsugi.contract.CatalogContract.FIND_OBJECT;
-import static io.kintsugi.contract.CatalogContract.RENEW_SESSION;
-import static io.kintsugi.contract.CatalogHealContract.CLAIM_HEALS;
-import static io.kintsugi.contract.CatalogHealContract.MOVE_SHARDS;
-import static io.kintsugi.contract.CatalogHealContract.REPORT_DAMAGE;
-import static io.kintsugi.contract.CatalogJournalContract.SET_GUARD;
-import static io.kintsugi.contract.CatalogScanContract.NOTE_UNREFERENCED;
-import static io.kintsugi.contract.UploadContract.ABORT_UPLOAD;
-import static io.kintsugi.contract.UploadContract.COMMIT_PART;
-import static io.kintsugi.contract.UploadContract.CREATE_UPLOAD;
+import static io.kintsugi.contract.catalog.CatalogContract.CHANGE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.CLOSE_SESSION;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
+import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.RENEW_SESSION;
+import static io.kintsugi.contract.catalog.CatalogGcContract.CONFIRM_GONE;
+import static io.kintsugi.contract.catalog.CatalogGcContract.GET_LITTER;
+import static io.kintsugi.contract.catalog.CatalogGcContract.HOLD_COLLECTION;
+import static io.kintsugi.contract.catalog.CatalogGcContract.JUDGE_NAMES;
+import static io.kintsugi.contract.catalog.CatalogGcContract.LIST_REMNANTS;
+import static io.kintsugi.contract.catalog.CatalogGcContract.LIST_VERDICTS;
+import static io.kintsugi.contract.catalog.CatalogGcContract.NOTE_PACKS;
+import static io.kintsugi.contract.catalog.CatalogGcContract.NOTE_QUARANTINE;
+import static io.kintsugi.contract.catalog.CatalogGcContract.NOTE_VERDICTS;
+import static io.kintsugi.contract.catalog.CatalogGcContract.RETIRE_SEGMENTS;
+import static io.kintsugi.contract.catalog.CatalogGcContract.SETTLE_NAMES;
+import static io.kintsugi.contract.catalog.CatalogGcContract.SET_BRAKE;
+import static io.kintsugi.contract.catalog.CatalogHealContract.CLAIM_HEALS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.MOVE_SHARDS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.REPORT_DAMAGE;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.SET_GUARD;
+import static io.kintsugi.contract.catalog.CatalogMultipartContract.ABORT_UPLOAD;
+import static io.kintsugi.contract.catalog.CatalogMultipartContract.COMMIT_PART;
+import static io.kintsugi.contract.catalog.CatalogMultipartContract.CREATE_UPLOAD;
+import static io.kintsugi.contract.catalog.CatalogScanContract.NOTE_UNREFERENCED;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogCollectContract.ConfirmGone;
-import io.kintsugi.contract.CatalogCollectContract.GetLitter;
-import io.kintsugi.contract.CatalogCollectContract.HoldCollection;
-import io.kintsugi.contract.CatalogCollectContract.JudgeNames;
-import io.kintsugi.contract.CatalogCollectContract.ListRemnants;
-import io.kintsugi.contract.CatalogCollectContract.ListVerdicts;
-import io.kintsugi.contract.CatalogCollectContract.NameMoved;
-import io.kintsugi.contract.CatalogCollectContract.NamesJudged;
-import io.kintsugi.contract.CatalogCollectContract.NotePacks;
-import io.kintsugi.contract.CatalogCollectContract.NoteQuarantine;
-import io.kintsugi.contract.CatalogCollectContract.NoteVerdicts;
-import io.kintsugi.contract.CatalogCollectContract.PackSeen;
-import io.kintsugi.contract.CatalogCollectContract.Remnant;
-import io.kintsugi.contract.CatalogCollectContract.RetireSegments;
-import io.kintsugi.contract.CatalogCollectContract.SetBrake;
-import io.kintsugi.contract.CatalogCollectContract.SettleNames;
-import io.kintsugi.contract.CatalogCollectContract.Verdict;
-import io.kintsugi.contract.CatalogContract.ChangeBucket;
-import io.kintsugi.contract.CatalogContract.CloseSession;
-import io.kintsugi.contract.CatalogContract.CommitObject;
-import io.kintsugi.contract.CatalogContract.DeleteKey;
-import io.kintsugi.contract.CatalogContract.DeleteObjects;
-import io.kintsugi.contract.CatalogContract.FindObject;
-import io.kintsugi.contract.CatalogContract.RenewSession;
-import io.kintsugi.contract.CatalogHealContract.ClaimHeals;
-import io.kintsugi.contract.CatalogHealContract.Damage;
-import io.kintsugi.contract.CatalogHealContract.Move;
-import io.kintsugi.contract.CatalogHealContract.MoveShards;
-import io.kintsugi.contract.CatalogHealContract.ReportDamage;
-import io.kintsugi.contract.CatalogJournalContract.SetGuard;
-import io.kintsugi.contract.CatalogOriginContract;
-import io.kintsugi.contract.CatalogOriginContract.ListOriginRows;
-import io.kintsugi.contract.CatalogOriginContract.SaveOriginRow;
-import io.kintsugi.contract.CatalogScanContract.NoteUnreferenced;
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Evidence;
+import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.Reached;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Location;
-import io.kintsugi.contract.Packed;
-import io.kintsugi.contract.Segment;
-import io.kintsugi.contract.UploadContract.AbortUpload;
-import io.kintsugi.contract.UploadContract.CommitPart;
-import io.kintsugi.contract.UploadContract.CreateUpload;
-import io.kintsugi.format.Names;
+import io.kintsugi.contract.catalog.CatalogContract.ChangeBucket;
+import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
+import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
+import io.kintsugi.contract.catalog.CatalogGcContract.ConfirmGone;
+import io.kintsugi.contract.catalog.CatalogGcContract.GetLitter;
+import io.kintsugi.contract.catalog.CatalogGcContract.HoldCollection;
+import io.kintsugi.contract.catalog.CatalogGcContract.JudgeNames;
+import io.kintsugi.contract.catalog.CatalogGcContract.ListRemnants;
+import io.kintsugi.contract.catalog.CatalogGcContract.ListVerdicts;
+import io.kintsugi.contract.catalog.CatalogGcContract.NameMoved;
+import io.kintsugi.contract.catalog.CatalogGcContract.NamesJudged;
+import io.kintsugi.contract.catalog.CatalogGcContract.NotePacks;
+import io.kintsugi.contract.catalog.CatalogGcContract.NoteQuarantine;
+import io.kintsugi.contract.catalog.CatalogGcContract.NoteVerdicts;
+import io.kintsugi.contract.catalog.CatalogGcContract.PackSeen;
+import io.kintsugi.contract.catalog.CatalogGcContract.Remnant;
+import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
+import io.kintsugi.contract.catalog.CatalogGcContract.SetBrake;
+import io.kintsugi.contract.catalog.CatalogGcContract.SettleNames;
+import io.kintsugi.contract.catalog.CatalogGcContract.Verdict;
+import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.Move;
+import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
+import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SetGuard;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
+import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
+import io.kintsugi.contract.catalog.CatalogScanContract.NoteUnreferenced;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.kernel.FailureCode;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import io.vertx.pgclient.PgConnection;
@@ -163,7 +164,7 @@ class CatalogCollectIT {
   }
 
   private static String uuid(String hex) {
-    return Ids.uuid(hex).toString();
+    return SqlIds.uuid(hex).toString();
   }
 
   private void endSession() {
@@ -248,8 +249,8 @@ class CatalogCollectIT {
     var asked = new ArrayList<Future<?>>();
     for (var origin : List.of("o0", "o1", "o2")) {
       for (var remnant : remnants(origin)) {
-        var question = new ConfirmGone(origin, LIFE, List.of(remnant), 1);
-        asked.add(house.bus.ask(CONFIRM_GONE, question));
+        var request = new ConfirmGone(origin, LIFE, List.of(remnant), 1);
+        asked.add(house.bus.request(CONFIRM_GONE, request));
       }
     }
     House.await(Future.all(asked));
@@ -268,11 +269,12 @@ class CatalogCollectIT {
     var segment = put("k");
     var old = segment.locations().get(1);
     var damage =
-        new Damage(segment.writeId(), 1, old.attemptId(), "o1", Evidence.CORRUPT, false, "flipped");
+        new Damage(
+            segment.writeId(), 1, old.attemptId(), "o1", ShardStatus.CORRUPT, false, "flipped");
     house.ask(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
     var task =
         house.ask(CLAIM_HEALS, new ClaimHeals("me", 1, 60_000, false, null)).tasks().getFirst();
-    var fresh = new Location(1, house.id(session), "o3", LIFE, true);
+    var fresh = new ShardLocation(1, house.id(session), "o3", LIFE, true);
     var move = new Move(old.attemptId(), fresh);
     house.ask(
         MOVE_SHARDS,
@@ -291,21 +293,23 @@ class CatalogCollectIT {
     var segment = put("k");
     var old = segment.locations().get(1);
     var damage =
-        new Damage(segment.writeId(), 1, old.attemptId(), "o1", Evidence.CORRUPT, false, "flipped");
+        new Damage(
+            segment.writeId(), 1, old.attemptId(), "o1", ShardStatus.CORRUPT, false, "flipped");
     house.ask(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
     var claim = new ClaimHeals("me", 1, 60_000, false, null);
     var task = house.ask(CLAIM_HEALS, claim).tasks().getFirst();
-    var fresh = new Location(1, house.id(session), "o3", LIFE, true);
-    var question =
+    var fresh = new ShardLocation(1, house.id(session), "o3", LIFE, true);
+    var request =
         new MoveShards(
             session,
             task.taskId(),
             task.attempt(),
             segment.writeId(),
             List.of(new Move(old.attemptId(), fresh)));
-    var delete = new DeleteObjects(bucket, List.of(new DeleteKey("k", null, Condition.NONE)));
-    var moved = house.bus.ask(MOVE_SHARDS, question);
-    var deleted = house.bus.ask(DELETE_OBJECTS, delete);
+    var delete =
+        new DeleteObjects(bucket, List.of(new DeleteKey("k", null, WritePrecondition.NONE)));
+    var moved = house.bus.request(MOVE_SHARDS, request);
+    var deleted = house.bus.request(DELETE_OBJECTS, delete);
     House.await(Future.join(moved, deleted).transform(_ -> Future.succeededFuture()));
     assertThat(deleted.succeeded()).isTrue();
     endSession();
@@ -328,7 +332,7 @@ class CatalogCollectIT {
   }
 
   private static String name(Segment segment, int index) {
-    return Names.shard(
+    return StoragePaths.shard(
         WriteId.parse(segment.writeId()),
         index,
         WriteId.parse(segment.locations().get(index).attemptId()));
@@ -341,7 +345,7 @@ class CatalogCollectIT {
 
   @Test
   void anOrphanGoesToQuarantineAndAwayAfterASecondLook() {
-    var name = name(house.segment(session, 0, 0, 10, new Layout(2, 1)), 0);
+    var name = name(house.segment(session, 0, 0, 10, new ErasureLayout(2, 1)), 0);
     see("o0", name);
     assertThat(judge("o0").quarantine()).isEmpty();
     age();
@@ -373,7 +377,7 @@ class CatalogCollectIT {
 
   @Test
   void whatLiesInQuarantineAndNobodyKnowsStaysForAGraceFromWhenItWasSeen() {
-    var name = name(house.segment(session, 0, 0, 10, new Layout(2, 1)), 0);
+    var name = name(house.segment(session, 0, 0, 10, new ErasureLayout(2, 1)), 0);
     endSession();
     house.ask(NOTE_QUARANTINE, new NoteQuarantine("o0", List.of(name)));
     assertThat(judge("o0").remove()).isEmpty();
@@ -383,7 +387,7 @@ class CatalogCollectIT {
 
   @Test
   void namesOfOthersAndOfUnknownSessionsAreNeverJudged() {
-    var unknown = name(house.segment("00000000000000ff", 0, 0, 10, new Layout(2, 1)), 0);
+    var unknown = name(house.segment("00000000000000ff", 0, 0, 10, new ErasureLayout(2, 1)), 0);
     house.sql(
         "INSERT INTO unreferenced (origin_id, name) VALUES ('o0', 'objects/000/notes.txt'),"
             + " ('o0', '"
@@ -394,23 +398,23 @@ class CatalogCollectIT {
   }
 
   private Segment packed(String pack) {
-    var segment = house.segment(session, 0, 0, 100, new Layout(2, 1));
-    var locations = new ArrayList<Location>();
+    var segment = house.segment(session, 0, 0, 100, new ErasureLayout(2, 1));
+    var locations = new ArrayList<ShardLocation>();
     for (var at : segment.locations()) {
       locations.add(
-          new Location(
+          new ShardLocation(
               at.index(),
               at.attemptId(),
               at.originId(),
               at.incarnation(),
               true,
-              new Packed(pack, 512, 500)));
+              new PackLocation(pack, 512, 500)));
     }
     return segment.withLocations(locations);
   }
 
   private CommitObject commitment(Segment segment) {
-    return House.commitment(session, bucket, "k", Condition.NONE, List.of(segment));
+    return House.commitment(session, bucket, "k", WritePrecondition.NONE, List.of(segment));
   }
 
   @Test
@@ -473,7 +477,7 @@ class CatalogCollectIT {
     var whole = put("whole");
     var lost = whole.locations().get(1);
     var damage =
-        new Damage(whole.writeId(), 1, lost.attemptId(), "o1", Evidence.MISSING, false, "");
+        new Damage(whole.writeId(), 1, lost.attemptId(), "o1", ShardStatus.MISSING, false, "");
     house.ask(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
     var task =
         house.ask(CLAIM_HEALS, new ClaimHeals("me", 1, 60_000, false, null)).tasks().getFirst();
@@ -493,7 +497,8 @@ class CatalogCollectIT {
             "0123456789abcdef0123456789abcdef",
             List.of(packed(pack)));
     assertThat(house.refusal(COMMIT_PART, part).detail("what")).isEqualTo("session");
-    var place = new Location(1, house.id(session), "o1", LIFE, true, new Packed(pack, 512, 500));
+    var place =
+        new ShardLocation(1, house.id(session), "o1", LIFE, true, new PackLocation(pack, 512, 500));
     var move =
         new MoveShards(
             session,
@@ -514,8 +519,8 @@ class CatalogCollectIT {
     house.ask(NOTE_PACKS, new NotePacks("o1", List.of(new PackSeen(pack, 4096))));
     age();
     long epoch = epoch();
-    var commit = house.bus.ask(COMMIT_OBJECT, commitment(packed(pack)));
-    var judged = house.bus.ask(JUDGE_NAMES, new JudgeNames(epoch, "o1", null, 10));
+    var commit = house.bus.request(COMMIT_OBJECT, commitment(packed(pack)));
+    var judged = house.bus.request(JUDGE_NAMES, new JudgeNames(epoch, "o1", null, 10));
     House.await(Future.join(commit, judged).transform(_ -> Future.succeededFuture()));
     if (commit.succeeded()) {
       assertThat(judged.result().quarantine()).isEmpty();
@@ -555,13 +560,13 @@ class CatalogCollectIT {
 
   @RepeatedTest(20)
   void aCommitThatRacesWithTheEndOfItsSessionIsNeverTakenForAnOrphan() {
-    var segment = house.segment(session, 0, 0, 100, new Layout(2, 1));
+    var segment = house.segment(session, 0, 0, 100, new ErasureLayout(2, 1));
     var name = name(segment, 0);
     see("o0", name);
     age();
-    var commit = house.bus.ask(COMMIT_OBJECT, commitment(segment));
-    var end = house.bus.ask(CLOSE_SESSION, new CloseSession(session));
-    var judged = house.bus.ask(JUDGE_NAMES, new JudgeNames(epoch(), "o0", null, 10));
+    var commit = house.bus.request(COMMIT_OBJECT, commitment(segment));
+    var end = house.bus.request(CLOSE_SESSION, new CloseSession(session));
+    var judged = house.bus.request(JUDGE_NAMES, new JudgeNames(epoch(), "o0", null, 10));
     House.await(Future.join(commit, end, judged).transform(_ -> Future.succeededFuture()));
     var later = judge("o0").quarantine();
     assertThat(later.isEmpty()).as("committed: " + commit).isEqualTo(commit.succeeded());
@@ -574,7 +579,7 @@ class CatalogCollectIT {
   /// under it later is in no row. Without a journal nobody has compared it with the origins.
   @Test
   void whatASessionLeftOpenLongAgoMayHaveWrittenIsNobodysOnlyWhereAJournalIsKept() {
-    var early = name(house.segment(session, 0, 0, 10, new Layout(2, 1)), 0);
+    var early = name(house.segment(session, 0, 0, 10, new ErasureLayout(2, 1)), 0);
     long lowWater = WriteId.parse(early.split("[/.]", -1)[2]).counter() + 1000;
     house.ask(RENEW_SESSION, new RenewSession(session, lowWater));
     var late = late(lowWater + 5);
@@ -589,28 +594,28 @@ class CatalogCollectIT {
     assertThat(judge("o0").quarantine()).containsExactly(early);
     try (var journalled =
         House.second(house, new JsonObject().put("journal", true).put("graceMillis", 3_600_000))) {
-      var question = new JudgeNames(epoch(), "o0", null, 1000);
-      assertThat(journalled.refusal(JUDGE_NAMES, question).code())
+      var request = new JudgeNames(epoch(), "o0", null, 1000);
+      assertThat(journalled.refusal(JUDGE_NAMES, request).code())
           .as("not compared yet")
           .isEqualTo(FailureCode.UNAVAILABLE);
       journalled.ask(SET_GUARD, new SetGuard("free", null, null));
-      assertThat(journalled.refusal(JUDGE_NAMES, question).code())
+      assertThat(journalled.refusal(JUDGE_NAMES, request).code())
           .as("what is dead is not in the journal")
           .isEqualTo(FailureCode.TIMEOUT);
-      journalled.bus.answer(JournalContract.REACH, _ -> Future.succeededFuture(new Reached(1)));
-      assertThat(journalled.ask(JUDGE_NAMES, question).quarantine())
+      journalled.bus.handle(JournalContract.REACH, _ -> Future.succeededFuture(new Reached(1)));
+      assertThat(journalled.ask(JUDGE_NAMES, request).quarantine())
           .containsExactlyInAnyOrder(early, late);
     }
   }
 
   private String late(long counter) {
     var id = WriteId.parse(session + "%016x".formatted(counter));
-    return Names.shard(id, 0, id);
+    return StoragePaths.shard(id, 0, id);
   }
 
   @Test
   void whatASessionWroteThatWasClosedSoonAfterItsLeaseIsNobodys() {
-    var name = name(house.segment(session, 0, 0, 10, new Layout(2, 1)), 0);
+    var name = name(house.segment(session, 0, 0, 10, new ErasureLayout(2, 1)), 0);
     see("o0", name);
     age();
     house.sql(
@@ -623,7 +628,7 @@ class CatalogCollectIT {
   /// Its number is higher than any that was given back when the name was moved.
   @Test
   void whoeverWasAtWorkWhenANameWasCondemnedIsWaitedForBeforeItIsRemoved() {
-    var name = name(house.segment(session, 0, 0, 10, new Layout(2, 1)), 0);
+    var name = name(house.segment(session, 0, 0, 10, new ErasureLayout(2, 1)), 0);
     endSession();
     see("o0", name);
     age();
@@ -669,8 +674,8 @@ class CatalogCollectIT {
     assertThat(yours.epoch()).isGreaterThan(mine);
     assertThat(house.refusal(JUDGE_NAMES, new JudgeNames(mine, "o0", null, 1)).detail("what"))
         .isEqualTo("lease");
-    var question = new ListRemnants(mine, "o0", LIFE, 0, 1);
-    assertThat(house.refusal(LIST_REMNANTS, question).detail("what")).isEqualTo("lease");
+    var request = new ListRemnants(mine, "o0", LIFE, 0, 1);
+    assertThat(house.refusal(LIST_REMNANTS, request).detail("what")).isEqualTo("lease");
     assertThat(house.ask(HOLD_COLLECTION, new HoldCollection("me", false)).holder())
         .isEqualTo("you");
     house.ask(HOLD_COLLECTION, new HoldCollection("you", true));
@@ -686,7 +691,7 @@ class CatalogCollectIT {
       writeIds.add(put("k").writeId());
       house.ask(
           DELETE_OBJECTS,
-          new DeleteObjects(bucket, List.of(new DeleteKey("k", null, Condition.NONE))));
+          new DeleteObjects(bucket, List.of(new DeleteKey("k", null, WritePrecondition.NONE))));
     }
     var upload =
         house.ask(CREATE_UPLOAD, new CreateUpload(bucket, "u", House.info(0, ""))).uploadId();
@@ -695,7 +700,7 @@ class CatalogCollectIT {
     for (var id : ids("SELECT replace(version_id::text, '-', '') FROM version")) {
       house.ask(
           DELETE_OBJECTS,
-          new DeleteObjects(bucket, List.of(new DeleteKey("k", id, Condition.NONE))));
+          new DeleteObjects(bucket, List.of(new DeleteKey("k", id, WritePrecondition.NONE))));
     }
     endSession();
     retire();
@@ -741,13 +746,14 @@ class CatalogCollectIT {
     var segment = put("k");
     var at = segment.locations().get(1);
     var damage =
-        new Damage(segment.writeId(), 1, at.attemptId(), "o1", Evidence.CORRUPT, false, "flipped");
+        new Damage(
+            segment.writeId(), 1, at.attemptId(), "o1", ShardStatus.CORRUPT, false, "flipped");
     house.ask(REPORT_DAMAGE, new ReportDamage(List.of(damage), "read", null, null));
     house.ask(REPORT_DAMAGE, new ReportDamage(List.of(damage), "read", null, null));
     var missing = segment.locations().get(2);
     var gone =
         new Damage(
-            segment.writeId(), 2, missing.attemptId(), "o2", Evidence.MISSING, false, "gone");
+            segment.writeId(), 2, missing.attemptId(), "o2", ShardStatus.MISSING, false, "gone");
     house.ask(REPORT_DAMAGE, new ReportDamage(List.of(gone), "read", null, null));
     assertThat(house.ask(LIST_VERDICTS, new ListVerdicts("o1")).verdicts())
         .containsExactly(new Verdict("o1", 1, 1));

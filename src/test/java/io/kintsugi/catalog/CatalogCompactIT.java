@@ -1,51 +1,52 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogCollectContract.CONFIRM_GONE;
-import static io.kintsugi.contract.CatalogCollectContract.FIND_SPARSE;
-import static io.kintsugi.contract.CatalogCollectContract.HOLD_COLLECTION;
-import static io.kintsugi.contract.CatalogCollectContract.JUDGE_NAMES;
-import static io.kintsugi.contract.CatalogCollectContract.LIST_REMNANTS;
-import static io.kintsugi.contract.CatalogCollectContract.MOVE_RECORDS;
-import static io.kintsugi.contract.CatalogCollectContract.NOTE_PACKS;
-import static io.kintsugi.contract.CatalogCollectContract.RETIRE_SEGMENTS;
-import static io.kintsugi.contract.CatalogContract.CLOSE_SESSION;
-import static io.kintsugi.contract.CatalogContract.COMMIT_OBJECT;
-import static io.kintsugi.contract.CatalogContract.DELETE_OBJECTS;
-import static io.kintsugi.contract.CatalogContract.FIND_OBJECT;
-import static io.kintsugi.contract.CatalogHealContract.CLAIM_HEALS;
-import static io.kintsugi.contract.CatalogHealContract.MOVE_SHARDS;
-import static io.kintsugi.contract.CatalogHealContract.REPORT_DAMAGE;
-import static io.kintsugi.contract.CatalogJournalContract.READ_CHANGES;
+import static io.kintsugi.contract.catalog.CatalogContract.CLOSE_SESSION;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
+import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogGcContract.CONFIRM_GONE;
+import static io.kintsugi.contract.catalog.CatalogGcContract.FIND_SPARSE;
+import static io.kintsugi.contract.catalog.CatalogGcContract.HOLD_COLLECTION;
+import static io.kintsugi.contract.catalog.CatalogGcContract.JUDGE_NAMES;
+import static io.kintsugi.contract.catalog.CatalogGcContract.LIST_REMNANTS;
+import static io.kintsugi.contract.catalog.CatalogGcContract.MOVE_RECORDS;
+import static io.kintsugi.contract.catalog.CatalogGcContract.NOTE_PACKS;
+import static io.kintsugi.contract.catalog.CatalogGcContract.RETIRE_SEGMENTS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.CLAIM_HEALS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.MOVE_SHARDS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.REPORT_DAMAGE;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_CHANGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogCollectContract.ConfirmGone;
-import io.kintsugi.contract.CatalogCollectContract.FindSparse;
-import io.kintsugi.contract.CatalogCollectContract.HoldCollection;
-import io.kintsugi.contract.CatalogCollectContract.JudgeNames;
-import io.kintsugi.contract.CatalogCollectContract.ListRemnants;
-import io.kintsugi.contract.CatalogCollectContract.MoveRecords;
-import io.kintsugi.contract.CatalogCollectContract.NotePacks;
-import io.kintsugi.contract.CatalogCollectContract.PackSeen;
-import io.kintsugi.contract.CatalogCollectContract.RecordMove;
-import io.kintsugi.contract.CatalogCollectContract.Remnant;
-import io.kintsugi.contract.CatalogCollectContract.RetireSegments;
-import io.kintsugi.contract.CatalogCollectContract.SparsePack;
-import io.kintsugi.contract.CatalogContract.CloseSession;
-import io.kintsugi.contract.CatalogContract.DeleteKey;
-import io.kintsugi.contract.CatalogContract.DeleteObjects;
-import io.kintsugi.contract.CatalogContract.FindObject;
-import io.kintsugi.contract.CatalogHealContract.ClaimHeals;
-import io.kintsugi.contract.CatalogHealContract.Damage;
-import io.kintsugi.contract.CatalogHealContract.Move;
-import io.kintsugi.contract.CatalogHealContract.MoveShards;
-import io.kintsugi.contract.CatalogHealContract.ReportDamage;
-import io.kintsugi.contract.CatalogJournalContract.ReadChanges;
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Evidence;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Location;
-import io.kintsugi.contract.Packed;
-import io.kintsugi.contract.Segment;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogGcContract.ConfirmGone;
+import io.kintsugi.contract.catalog.CatalogGcContract.FindSparse;
+import io.kintsugi.contract.catalog.CatalogGcContract.HoldCollection;
+import io.kintsugi.contract.catalog.CatalogGcContract.JudgeNames;
+import io.kintsugi.contract.catalog.CatalogGcContract.ListRemnants;
+import io.kintsugi.contract.catalog.CatalogGcContract.MoveRecords;
+import io.kintsugi.contract.catalog.CatalogGcContract.NotePacks;
+import io.kintsugi.contract.catalog.CatalogGcContract.PackSeen;
+import io.kintsugi.contract.catalog.CatalogGcContract.RecordMove;
+import io.kintsugi.contract.catalog.CatalogGcContract.Remnant;
+import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
+import io.kintsugi.contract.catalog.CatalogGcContract.SparsePack;
+import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.Move;
+import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
+import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.model.WritePrecondition;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.util.ArrayList;
@@ -105,22 +106,23 @@ class CatalogCompactIT {
 
   /// With its shard 0 in the old pack of o0.
   private Segment put(String key) {
-    var segment = house.segment(session, 0, 0, 100, new Layout(1, 2));
+    var segment = house.segment(session, 0, 0, 100, new ErasureLayout(1, 2));
     var locations = new ArrayList<>(segment.locations());
     var at = locations.getFirst();
-    var place = new Packed(old, offset, RECORD_BYTES);
+    var place = new PackLocation(old, offset, RECORD_BYTES);
     offset += 1024;
-    locations.set(0, new Location(0, at.attemptId(), "o0", LIFE, true, place));
+    locations.set(0, new ShardLocation(0, at.attemptId(), "o0", LIFE, true, place));
     var packed = segment.withLocations(locations);
     house.ask(
-        COMMIT_OBJECT, House.commitment(session, bucket, key, Condition.NONE, List.of(packed)));
+        COMMIT_OBJECT,
+        House.commitment(session, bucket, key, WritePrecondition.NONE, List.of(packed)));
     return packed;
   }
 
   private static Future<?> delete(String bucket, String key) {
-    return house.bus.ask(
+    return house.bus.request(
         DELETE_OBJECTS,
-        new DeleteObjects(bucket, List.of(new DeleteKey(key, null, Condition.NONE))));
+        new DeleteObjects(bucket, List.of(new DeleteKey(key, null, WritePrecondition.NONE))));
   }
 
   private MoveRecords move(Segment... segments) {
@@ -133,12 +135,12 @@ class CatalogCompactIT {
               0,
               at.attemptId(),
               house.id(copier),
-              new Packed(fresh, moves.size() * 1024L, RECORD_BYTES)));
+              new PackLocation(fresh, moves.size() * 1024L, RECORD_BYTES)));
     }
     return new MoveRecords(epoch(), copier, "o0", LIFE, old, moves);
   }
 
-  private Location location(String key) {
+  private ShardLocation location(String key) {
     return house
         .ask(FIND_OBJECT, new FindObject(bucket, key, null))
         .segments()
@@ -165,35 +167,35 @@ class CatalogCompactIT {
     for (int i = 0; i < 10; i++) {
       put("k" + i);
     }
-    var question = new FindSparse("o0", LIFE, List.of(new PackSeen(old, 10 * 1024)), 50);
-    assertThat(house.ask(FIND_SPARSE, question).packs()).isEmpty();
+    var request = new FindSparse("o0", LIFE, List.of(new PackSeen(old, 10 * 1024)), 50);
+    assertThat(house.ask(FIND_SPARSE, request).packs()).isEmpty();
     for (int i = 0; i < 6; i++) {
       House.await(delete(bucket, "k" + i));
     }
-    assertThat(house.ask(FIND_SPARSE, question).packs())
+    assertThat(house.ask(FIND_SPARSE, request).packs())
         .containsExactly(new SparsePack(old, 10 * 1024, 4 * RECORD_BYTES, 4));
     for (int i = 6; i < 10; i++) {
       House.await(delete(bucket, "k" + i));
     }
-    assertThat(house.ask(FIND_SPARSE, question).packs()).as("it dies by itself").isEmpty();
+    assertThat(house.ask(FIND_SPARSE, request).packs()).as("it dies by itself").isEmpty();
   }
 
   @Test
   void rowsThatStillPointThereMoveAndTheJournalIsTold() {
     var one = put("one");
     var two = put("two");
-    var question = move(one, two);
-    assertThat(house.ask(MOVE_RECORDS, question).moved()).isEqualTo(2);
-    assertThat(house.ask(MOVE_RECORDS, question).moved()).as("asked again").isEqualTo(2);
+    var request = move(one, two);
+    assertThat(house.ask(MOVE_RECORDS, request).moved()).isEqualTo(2);
+    assertThat(house.ask(MOVE_RECORDS, request).moved()).as("asked again").isEqualTo(2);
     assertThat(location("two"))
         .isEqualTo(
-            new Location(
+            new ShardLocation(
                 0,
-                question.moves().get(1).attemptId(),
+                request.moves().get(1).attemptId(),
                 "o0",
                 LIFE,
                 true,
-                new Packed(fresh, 1024, RECORD_BYTES)));
+                new PackLocation(fresh, 1024, RECORD_BYTES)));
     assertThat(rows("location", old)).isZero();
     assertThat(rows("remnant", old)).isEqualTo(2);
     var told =
@@ -209,14 +211,15 @@ class CatalogCompactIT {
     var mended = put("mended");
     var overwritten = put("overwritten");
     var alive = put("alive");
-    var question = move(mended, overwritten, alive);
+    var request = move(mended, overwritten, alive);
     var at = mended.locations().getFirst();
     var damage =
-        new Damage(mended.writeId(), 0, at.attemptId(), "o0", Evidence.CORRUPT, false, "flipped");
+        new Damage(
+            mended.writeId(), 0, at.attemptId(), "o0", ShardStatus.CORRUPT, false, "flipped");
     house.ask(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
     var task =
         house.ask(CLAIM_HEALS, new ClaimHeals("me", 1, 60_000, false, null)).tasks().getFirst();
-    var elsewhere = new Location(0, house.id(session), "o3", LIFE, true);
+    var elsewhere = new ShardLocation(0, house.id(session), "o3", LIFE, true);
     house.ask(
         MOVE_SHARDS,
         new MoveShards(
@@ -226,18 +229,18 @@ class CatalogCompactIT {
             mended.writeId(),
             List.of(new Move(at.attemptId(), elsewhere))));
     put("overwritten");
-    assertThat(house.ask(MOVE_RECORDS, question).moved()).isEqualTo(1);
+    assertThat(house.ask(MOVE_RECORDS, request).moved()).isEqualTo(1);
     assertThat(location("mended")).isEqualTo(elsewhere);
-    assertThat(location("overwritten").packed()).extracting(Packed::pack).isEqualTo(old);
-    assertThat(location("alive").packed()).extracting(Packed::pack).isEqualTo(fresh);
+    assertThat(location("overwritten").packed()).extracting(PackLocation::pack).isEqualTo(old);
+    assertThat(location("alive").packed()).extracting(PackLocation::pack).isEqualTo(fresh);
     assertThat(rows("location", fresh)).isEqualTo(1);
   }
 
   @RepeatedTest(20)
   void aDeleteThatRacesWithTheMoveLeavesNothingUnknown() {
     var segment = put("k");
-    var question = move(segment);
-    var moved = house.bus.ask(MOVE_RECORDS, question);
+    var request = move(segment);
+    var moved = house.bus.request(MOVE_RECORDS, request);
     var deleted = delete(bucket, "k");
     House.await(Future.join(moved, deleted).transform(_ -> Future.succeededFuture()));
     assertThat(moved.succeeded() && deleted.succeeded()).isTrue();
@@ -252,7 +255,7 @@ class CatalogCompactIT {
     assertThat(
             house.sql(
                 "SELECT count(*) FROM segment WHERE write_id = '"
-                    + Ids.uuid(segment.writeId())
+                    + SqlIds.uuid(segment.writeId())
                     + "'"))
         .isZero();
   }
@@ -260,8 +263,8 @@ class CatalogCompactIT {
   @RepeatedTest(10)
   void anOverwriteThatRacesWithTheMoveKeepsTheNewVersion() {
     var segment = put("k");
-    var question = move(segment);
-    var moved = house.bus.ask(MOVE_RECORDS, question);
+    var request = move(segment);
+    var moved = house.bus.request(MOVE_RECORDS, request);
     var second = put("k");
     House.await(moved);
     var now = house.ask(FIND_OBJECT, new FindObject(bucket, "k", null)).segments().getFirst();
@@ -271,18 +274,18 @@ class CatalogCompactIT {
 
   @Test
   void nothingMovesIntoACondemnedPackOrUnderASessionThatIsOver() {
-    var question = move(put("k"));
+    var request = move(put("k"));
     var packer = fresh.substring("packs/".length(), fresh.indexOf('-'));
     house.ask(CLOSE_SESSION, new CloseSession(packer));
     house.ask(NOTE_PACKS, new NotePacks("o0", List.of(new PackSeen(fresh, 4096))));
     house.sql("UPDATE unreferenced SET first_seen = first_seen - interval '2 hours'");
     assertThat(house.ask(JUDGE_NAMES, new JudgeNames(epoch(), "o0", null, 10)).quarantine())
         .containsExactly(fresh);
-    assertThat(house.refusal(MOVE_RECORDS, question).detail("what")).isEqualTo("session");
+    assertThat(house.refusal(MOVE_RECORDS, request).detail("what")).isEqualTo("session");
     house.sql("DELETE FROM unreferenced");
     house.ask(CLOSE_SESSION, new CloseSession(copier));
-    assertThat(house.refusal(MOVE_RECORDS, question).detail("what")).isEqualTo("session");
-    assertThat(location("k").packed()).extracting(Packed::pack).isEqualTo(old);
+    assertThat(house.refusal(MOVE_RECORDS, request).detail("what")).isEqualTo("session");
+    assertThat(location("k").packed()).extracting(PackLocation::pack).isEqualTo(old);
   }
 
   @Test

@@ -2,26 +2,26 @@ package io.kintsugi.catalog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogDeedContract;
-import io.kintsugi.contract.CatalogDeedContract.ClaimDeeds;
-import io.kintsugi.contract.CatalogDeedContract.Deed;
-import io.kintsugi.contract.CatalogDeedContract.FindDeeds;
-import io.kintsugi.contract.CatalogDeedContract.ListDeeds;
-import io.kintsugi.contract.CatalogDeedContract.OpenDeed;
-import io.kintsugi.contract.CatalogDeedContract.Place;
-import io.kintsugi.contract.CatalogDeedContract.ReleaseDeeds;
-import io.kintsugi.contract.CatalogDeedContract.SettleDeed;
-import io.kintsugi.contract.CatalogDeedContract.UndoDeed;
-import io.kintsugi.contract.CatalogTreeContract;
-import io.kintsugi.contract.CatalogTreeContract.DropTree;
-import io.kintsugi.contract.CatalogTreeContract.FileName;
-import io.kintsugi.contract.CatalogTreeContract.FindFileRecords;
-import io.kintsugi.contract.CatalogTreeContract.LoadTrees;
-import io.kintsugi.contract.CatalogTreeContract.SaveFileRecord;
-import io.kintsugi.contract.FilesContract.FileStamp;
 import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.Source;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogTreeContract;
+import io.kintsugi.contract.catalog.CatalogTreeContract.DropTree;
+import io.kintsugi.contract.catalog.CatalogTreeContract.FileName;
+import io.kintsugi.contract.catalog.CatalogTreeContract.FindFileRecords;
+import io.kintsugi.contract.catalog.CatalogTreeContract.LoadTrees;
+import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ClaimDeeds;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.Deed;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.FindDeeds;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ListDeeds;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.OpenDeed;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.Place;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ReleaseDeeds;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.SettleDeed;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UndoDeed;
+import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.core.FailureCode;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -66,7 +66,7 @@ class CatalogDeedIT {
   }
 
   private Deed open(int n, String kind, boolean open, Place... places) {
-    return house.ask(CatalogDeedContract.OPEN_DEED, wish(n, kind, open, places));
+    return house.ask(CatalogWriteIntentContract.OPEN_DEED, wish(n, kind, open, places));
   }
 
   private static OpenDeed wish(int n, String kind, boolean open, Place... places) {
@@ -75,18 +75,20 @@ class CatalogDeedIT {
 
   private void keep(Deed deed, Place... left) {
     house.ask(
-        CatalogDeedContract.KEEP_DEED,
+        CatalogWriteIntentContract.KEEP_DEED,
         new SettleDeed(deed.id(), "b-1", "k", List.of(left), List.of(), 0));
   }
 
   private List<Deed> found() {
     return house
-        .ask(CatalogDeedContract.FIND_DEEDS, new FindDeeds("b-1", List.of("k", "l")))
+        .ask(CatalogWriteIntentContract.FIND_DEEDS, new FindDeeds("b-1", List.of("k", "l")))
         .deeds();
   }
 
   private List<Deed> claim(String... origins) {
-    return house.ask(CatalogDeedContract.CLAIM_DEEDS, new ClaimDeeds(List.of(origins), 10)).deeds();
+    return house
+        .ask(CatalogWriteIntentContract.CLAIM_DEEDS, new ClaimDeeds(List.of(origins), 10))
+        .deeds();
   }
 
   @Test
@@ -101,14 +103,17 @@ class CatalogDeedIT {
         .isEqualTo(deed);
     keep(deed, silent(OLD));
     assertThat(found()).singleElement().extracting(Deed::places).isEqualTo(List.of(silent(OLD)));
-    assertThat(house.ask(CatalogDeedContract.LIST_DEEDS, new ListDeeds("b-1", null, 10)).deeds())
+    assertThat(
+            house
+                .ask(CatalogWriteIntentContract.LIST_DEEDS, new ListDeeds("b-1", null, 10))
+                .deeds())
         .hasSize(1);
     assertThat(withDeeds()).containsExactly("b-1");
     assertThat(claim("nas")).as("nothing is left there").isEmpty();
     assertThat(claim("box")).hasSize(1);
     assertThat(claim("box")).as("handed out").isEmpty();
     house.ask(
-        CatalogDeedContract.SETTLE_DEED,
+        CatalogWriteIntentContract.SETTLE_DEED,
         new SettleDeed(deed.id(), "b-1", "k", List.of(), List.of(), 0));
     assertThat(found()).isEmpty();
     assertThat(withDeeds()).isEmpty();
@@ -122,10 +127,10 @@ class CatalogDeedIT {
   @DisplayName("what an earlier life of the node left open is handed out at once")
   void whatAnEarlierLifeLeftIsHandedOut() {
     open(1, Deed.WRITTEN, true, seen(true));
-    house.ask(CatalogDeedContract.RELEASE_DEEDS, new ReleaseDeeds("node-1", "now"));
-    house.ask(CatalogDeedContract.RELEASE_DEEDS, new ReleaseDeeds("node-2", "later"));
+    house.ask(CatalogWriteIntentContract.RELEASE_DEEDS, new ReleaseDeeds("node-1", "now"));
+    house.ask(CatalogWriteIntentContract.RELEASE_DEEDS, new ReleaseDeeds("node-2", "later"));
     assertThat(claim("nas")).as("it is being worked on").isEmpty();
-    house.ask(CatalogDeedContract.RELEASE_DEEDS, new ReleaseDeeds("node-1", "later"));
+    house.ask(CatalogWriteIntentContract.RELEASE_DEEDS, new ReleaseDeeds("node-1", "later"));
     assertThat(claim("nas")).singleElement().extracting(Deed::open).isEqualTo(true);
   }
 
@@ -145,7 +150,7 @@ class CatalogDeedIT {
         .as("nobody knows which content stands there now")
         .isEmpty();
     house.ask(
-        CatalogDeedContract.SETTLE_DEED,
+        CatalogWriteIntentContract.SETTLE_DEED,
         new SettleDeed(
             deed.id(),
             "b-1",
@@ -175,10 +180,11 @@ class CatalogDeedIT {
     assertThat(writing.beforeMade()).isEqualTo(deleted.made());
     assertThat(
             house
-                .refusal(CatalogDeedContract.OPEN_DEED, wish(3, Deed.WRITTEN, true, seen(true)))
+                .refusal(
+                    CatalogWriteIntentContract.OPEN_DEED, wish(3, Deed.WRITTEN, true, seen(true)))
                 .code())
         .isEqualTo(FailureCode.CONFLICT);
-    house.ask(CatalogDeedContract.UNDO_DEED, new UndoDeed(writing.id(), "b-1", "k"));
+    house.ask(CatalogWriteIntentContract.UNDO_DEED, new UndoDeed(writing.id(), "b-1", "k"));
     assertThat(found())
         .singleElement()
         .satisfies(deed -> {
@@ -196,7 +202,9 @@ class CatalogDeedIT {
     assertThat(found()).isEmpty();
     assertThat(
             house
-                .refusal(CatalogDeedContract.OPEN_DEED, wish(3, Deed.DELETED, false, silent(null)))
+                .refusal(
+                    CatalogWriteIntentContract.OPEN_DEED,
+                    wish(3, Deed.DELETED, false, silent(null)))
                 .code())
         .isEqualTo(FailureCode.NOT_FOUND);
   }

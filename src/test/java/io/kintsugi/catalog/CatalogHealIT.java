@@ -1,51 +1,51 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogContract.CHANGE_BUCKET;
-import static io.kintsugi.contract.CatalogContract.COMMIT_OBJECT;
-import static io.kintsugi.contract.CatalogContract.FIND_OBJECT;
-import static io.kintsugi.contract.CatalogHealContract.CANCEL_REQUEST;
-import static io.kintsugi.contract.CatalogHealContract.CLAIM_HEALS;
-import static io.kintsugi.contract.CatalogHealContract.FIND_REQUEST;
-import static io.kintsugi.contract.CatalogHealContract.GET_QUEUE;
-import static io.kintsugi.contract.CatalogHealContract.LIST_REQUESTS;
-import static io.kintsugi.contract.CatalogHealContract.MOVE_SHARDS;
-import static io.kintsugi.contract.CatalogHealContract.OPEN_REQUEST;
-import static io.kintsugi.contract.CatalogHealContract.REMAP_PRIORITIES;
-import static io.kintsugi.contract.CatalogHealContract.RENEW_HEAL;
-import static io.kintsugi.contract.CatalogHealContract.REPORT_DAMAGE;
-import static io.kintsugi.contract.CatalogHealContract.SETTLE_HEAL;
-import static io.kintsugi.contract.CatalogScanContract.CREATE_SCAN;
+import static io.kintsugi.contract.catalog.CatalogContract.CHANGE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogHealContract.CANCEL_REQUEST;
+import static io.kintsugi.contract.catalog.CatalogHealContract.CLAIM_HEALS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.FIND_REQUEST;
+import static io.kintsugi.contract.catalog.CatalogHealContract.GET_QUEUE;
+import static io.kintsugi.contract.catalog.CatalogHealContract.LIST_REQUESTS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.MOVE_SHARDS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.OPEN_REQUEST;
+import static io.kintsugi.contract.catalog.CatalogHealContract.REMAP_PRIORITIES;
+import static io.kintsugi.contract.catalog.CatalogHealContract.RENEW_HEAL;
+import static io.kintsugi.contract.catalog.CatalogHealContract.REPORT_DAMAGE;
+import static io.kintsugi.contract.catalog.CatalogHealContract.SETTLE_HEAL;
+import static io.kintsugi.contract.catalog.CatalogScanContract.CREATE_SCAN;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogContract.ChangeBucket;
-import io.kintsugi.contract.CatalogContract.FindObject;
-import io.kintsugi.contract.CatalogHealContract.CancelRequest;
-import io.kintsugi.contract.CatalogHealContract.ClaimHeals;
-import io.kintsugi.contract.CatalogHealContract.ClaimedHeals;
-import io.kintsugi.contract.CatalogHealContract.Damage;
-import io.kintsugi.contract.CatalogHealContract.FindRequest;
-import io.kintsugi.contract.CatalogHealContract.GetQueue;
-import io.kintsugi.contract.CatalogHealContract.HealRequest;
-import io.kintsugi.contract.CatalogHealContract.HealResult;
-import io.kintsugi.contract.CatalogHealContract.HealTask;
-import io.kintsugi.contract.CatalogHealContract.ListRequests;
-import io.kintsugi.contract.CatalogHealContract.Move;
-import io.kintsugi.contract.CatalogHealContract.MoveShards;
-import io.kintsugi.contract.CatalogHealContract.OpenRequest;
-import io.kintsugi.contract.CatalogHealContract.Queue;
-import io.kintsugi.contract.CatalogHealContract.RemapPriorities;
-import io.kintsugi.contract.CatalogHealContract.RenewHeal;
-import io.kintsugi.contract.CatalogHealContract.ReportDamage;
-import io.kintsugi.contract.CatalogHealContract.SettleHeal;
-import io.kintsugi.contract.CatalogScanContract.CreateScan;
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Evidence;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Location;
-import io.kintsugi.contract.Packed;
-import io.kintsugi.contract.Priority;
-import io.kintsugi.contract.Segment;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogContract.ChangeBucket;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogHealContract.CancelRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.ClaimedHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.FindRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.GetQueue;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
+import io.kintsugi.contract.catalog.CatalogHealContract.ListRequests;
+import io.kintsugi.contract.catalog.CatalogHealContract.Move;
+import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
+import io.kintsugi.contract.catalog.CatalogHealContract.OpenRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.Queue;
+import io.kintsugi.contract.catalog.CatalogHealContract.RemapPriorities;
+import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
+import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.catalog.CatalogHealContract.SettleHeal;
+import io.kintsugi.contract.catalog.CatalogScanContract.CreateScan;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureCode;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -110,14 +110,14 @@ class CatalogHealIT {
         index,
         location.attemptId(),
         location.originId(),
-        Evidence.MISSING,
+        ShardStatus.MISSING,
         false,
         "gone");
   }
 
   private static int report(@Nullable Priority priority, Damage... damages) {
-    var question = new ReportDamage(List.of(damages), "scan", "scan-1", priority);
-    return house.ask(REPORT_DAMAGE, question).reported();
+    var request = new ReportDamage(List.of(damages), "scan", "scan-1", priority);
+    return house.ask(REPORT_DAMAGE, request).reported();
   }
 
   private static List<HealTask> claim(String owner, int max) {
@@ -167,16 +167,17 @@ class CatalogHealIT {
   @Test
   void aReportIsVoidWhenItsRowMovedOnOrItsSegmentDiedOrItIsNoDamage() {
     var old = put("k");
-    var stale = new Damage(old.writeId(), 0, house.id(session), "o0", Evidence.CORRUPT, false, "");
+    var stale =
+        new Damage(old.writeId(), 0, house.id(session), "o0", ShardStatus.CORRUPT, false, "");
     assertThat(report(null, stale)).isZero();
     var seen = damage(old, 0);
-    assertThat(report(null, as(Evidence.UNKNOWN, seen))).isZero();
+    assertThat(report(null, as(ShardStatus.UNKNOWN, seen))).isZero();
     put("k");
     assertThat(report(null, seen)).isZero();
     assertThat(queue()).isEqualTo(new Queue(0, 0, 0, 0, 0, 0));
   }
 
-  private static Damage as(Evidence evidence, Damage seen) {
+  private static Damage as(ShardStatus evidence, Damage seen) {
     return new Damage(
         seen.writeId(),
         seen.shardIndex(),
@@ -187,9 +188,9 @@ class CatalogHealIT {
         seen.detail());
   }
 
-  private static Evidence claimed(@Nullable Long absentAfterMillis) {
-    var question = new ClaimHeals("me", 1, LEASE, false, null, null, absentAfterMillis);
-    var task = house.ask(CLAIM_HEALS, question).tasks().getFirst();
+  private static ShardStatus claimed(@Nullable Long absentAfterMillis) {
+    var request = new ClaimHeals("me", 1, LEASE, false, null, null, absentAfterMillis);
+    var task = house.ask(CLAIM_HEALS, request).tasks().getFirst();
     settle(task, "interrupted", null);
     return task.known().getFirst().evidence();
   }
@@ -197,25 +198,26 @@ class CatalogHealIT {
   @Test
   @DisplayName("T16: a shard out of reach on an origin that is here counts as absent after a while")
   void whatIsOutOfReachForLongIsAbsent() {
-    var seen = as(Evidence.UNREACHABLE, damage(put("k"), 0));
+    var seen = as(ShardStatus.UNREACHABLE, damage(put("k"), 0));
     assertThat(report(null, seen)).isEqualTo(1);
-    assertThat(claimed(1_800_000L)).isEqualTo(Evidence.UNREACHABLE);
+    assertThat(claimed(1_800_000L)).isEqualTo(ShardStatus.UNREACHABLE);
     house.sql("UPDATE heal_damage SET since = since - interval '31 minutes'");
     report(null, seen);
     assertThat(claimed(1_800_000L))
         .as("met again, it is as old as it was")
-        .isEqualTo(Evidence.ABSENT);
-    assertThat(claimed(null)).as("what is away stays away").isEqualTo(Evidence.UNREACHABLE);
-    report(null, as(Evidence.CORRUPT, seen));
+        .isEqualTo(ShardStatus.ABSENT);
+    assertThat(claimed(null)).as("what is away stays away").isEqualTo(ShardStatus.UNREACHABLE);
+    report(null, as(ShardStatus.CORRUPT, seen));
     report(null, seen);
-    assertThat(claimed(1_800_000L)).as("it could be read since").isEqualTo(Evidence.UNREACHABLE);
+    assertThat(claimed(1_800_000L)).as("it could be read since").isEqualTo(ShardStatus.UNREACHABLE);
   }
 
   @Test
   void whatDidNotLandHasARowFromTheCommitOn() {
-    var segment = House.missing(house.segment(session, 0, 0, 9, new Layout(4, 2)), 3);
+    var segment = House.missing(house.segment(session, 0, 0, 9, new ErasureLayout(4, 2)), 3);
     house.ask(
-        COMMIT_OBJECT, House.commitment(session, bucket, "k", Condition.NONE, List.of(segment)));
+        COMMIT_OBJECT,
+        House.commitment(session, bucket, "k", WritePrecondition.NONE, List.of(segment)));
     var task = claim("me", 1).getFirst();
     assertThat(task.cause()).isEqualTo("write");
     assertThat(task.mode()).isEqualTo("RealTime");
@@ -241,14 +243,15 @@ class CatalogHealIT {
     var damages =
         IntStream.range(0, 60).mapToObj(i -> damage(put("k" + i), 0)).toArray(Damage[]::new);
     report(null, damages);
-    var answers = new ArrayList<Future<ClaimedHeals>>();
+    var responses = new ArrayList<Future<ClaimedHeals>>();
     for (int i = 0; i < 20; i++) {
-      answers.add(house.bus.ask(CLAIM_HEALS, new ClaimHeals("owner-" + i, 4, LEASE, false, null)));
+      responses.add(
+          house.bus.request(CLAIM_HEALS, new ClaimHeals("owner-" + i, 4, LEASE, false, null)));
     }
-    House.await(Future.all(answers));
+    House.await(Future.all(responses));
     var tasks = new HashSet<Long>();
-    answers.forEach(answer ->
-        answer.result().tasks().forEach(task -> assertThat(tasks.add(task.taskId())).isTrue()));
+    responses.forEach(response ->
+        response.result().tasks().forEach(task -> assertThat(tasks.add(task.taskId())).isTrue()));
     tasks.addAll(claim("last", 60).stream().map(HealTask::taskId).toList());
     assertThat(tasks).hasSize(60);
     assertThat(queue().running()).isEqualTo(60);
@@ -276,16 +279,16 @@ class CatalogHealIT {
     var segment = put("k");
     report(null, damage(segment, 1), damage(segment, 2));
     var task = claim("me", 1).getFirst();
-    var to = new Location(1, house.id(session), "o7", House.ORIGIN_INCARNATION, true);
+    var to = new ShardLocation(1, house.id(session), "o7", House.ORIGIN_INCARNATION, true);
     var moves =
         List.of(
             new Move(segment.locations().get(1).attemptId(), to),
             new Move(
                 house.id(session),
-                new Location(2, house.id(session), "o6", House.ORIGIN_INCARNATION, true)));
-    var question = new MoveShards(session, task.taskId(), task.attempt(), segment.writeId(), moves);
-    assertThat(house.ask(MOVE_SHARDS, question).movedIndexes()).containsExactly(1);
-    assertThat(house.ask(MOVE_SHARDS, question).movedIndexes()).containsExactly(1);
+                new ShardLocation(2, house.id(session), "o6", House.ORIGIN_INCARNATION, true)));
+    var request = new MoveShards(session, task.taskId(), task.attempt(), segment.writeId(), moves);
+    assertThat(house.ask(MOVE_SHARDS, request).movedIndexes()).containsExactly(1);
+    assertThat(house.ask(MOVE_SHARDS, request).movedIndexes()).containsExactly(1);
     assertThat(segment("k").locations().get(1)).isEqualTo(to);
     assertThat(segment("k").locations().get(2)).isEqualTo(segment.locations().get(2));
     assertThat(
@@ -296,7 +299,7 @@ class CatalogHealIT {
                     + "'"))
         .isEqualTo(1);
     put("k");
-    var late = new Move(to.attemptId(), new Location(1, house.id(session), "o5", "x", true));
+    var late = new Move(to.attemptId(), new ShardLocation(1, house.id(session), "o5", "x", true));
     var dead =
         new MoveShards(session, task.taskId(), task.attempt(), segment.writeId(), List.of(late));
     assertThat(house.ask(MOVE_SHARDS, dead).movedIndexes()).isEmpty();
@@ -310,20 +313,21 @@ class CatalogHealIT {
     var task = claim("me", 1).getFirst();
     var from = segment.locations().get(1).attemptId();
     for (var packed :
-        new Packed[] {
-          new Packed("packs/00000000000000aa-1", 64, 5_000),
-          new Packed("packs/00000000000000ab-12", 1L << 25, 4_999),
+        new PackLocation[] {
+          new PackLocation("packs/00000000000000aa-1", 64, 5_000),
+          new PackLocation("packs/00000000000000ab-12", 1L << 25, 4_999),
           null
         }) {
-      var to = new Location(1, house.id(session), "o7", House.ORIGIN_INCARNATION, true, packed);
-      var question =
+      var to =
+          new ShardLocation(1, house.id(session), "o7", House.ORIGIN_INCARNATION, true, packed);
+      var request =
           new MoveShards(
               session,
               task.taskId(),
               task.attempt(),
               segment.writeId(),
               List.of(new Move(from, to)));
-      assertThat(house.ask(MOVE_SHARDS, question).movedIndexes()).containsExactly(1);
+      assertThat(house.ask(MOVE_SHARDS, request).movedIndexes()).containsExactly(1);
       assertThat(segment("k").locations().get(1)).isEqualTo(to);
       var attempt =
           to.attemptId().replaceFirst("(.{8})(.{4})(.{4})(.{4})(.{12})", "$1-$2-$3-$4-$5");

@@ -1,26 +1,26 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogContract.COMMIT_OBJECT;
-import static io.kintsugi.contract.CatalogHealContract.CANCEL_REQUEST;
-import static io.kintsugi.contract.CatalogHealContract.CLAIM_HEALS;
-import static io.kintsugi.contract.CatalogHealContract.FIND_REQUEST;
-import static io.kintsugi.contract.CatalogHealContract.OPEN_REQUEST;
-import static io.kintsugi.contract.CatalogHealContract.SETTLE_HEAL;
-import static io.kintsugi.contract.CatalogRegistryContract.SAVE_DRAIN;
-import static io.kintsugi.contract.CatalogScanContract.GET_HORIZON;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogHealContract.CANCEL_REQUEST;
+import static io.kintsugi.contract.catalog.CatalogHealContract.CLAIM_HEALS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.FIND_REQUEST;
+import static io.kintsugi.contract.catalog.CatalogHealContract.OPEN_REQUEST;
+import static io.kintsugi.contract.catalog.CatalogHealContract.SETTLE_HEAL;
+import static io.kintsugi.contract.catalog.CatalogRegistryContract.SAVE_DRAIN;
+import static io.kintsugi.contract.catalog.CatalogScanContract.GET_HORIZON;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogHealContract.CancelRequest;
-import io.kintsugi.contract.CatalogHealContract.ClaimHeals;
-import io.kintsugi.contract.CatalogHealContract.FindRequest;
-import io.kintsugi.contract.CatalogHealContract.OpenRequest;
-import io.kintsugi.contract.CatalogHealContract.SettleHeal;
-import io.kintsugi.contract.CatalogRegistryContract.SaveDrain;
-import io.kintsugi.contract.CatalogScanContract.GetHorizon;
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Done;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Priority;
+import io.kintsugi.contract.catalog.CatalogHealContract.CancelRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.FindRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.OpenRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.SettleHeal;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
+import io.kintsugi.contract.catalog.CatalogScanContract.GetHorizon;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.WritePrecondition;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.sql.SQLException;
@@ -52,17 +52,18 @@ class CatalogHealRacesIT {
   @Test
   @DisplayName("A7: a request ends, however close together the last of its segments were mended")
   void theLastTwoRowsOfARequestEndAtOnce() throws SQLException {
-    var layout = new Layout(2, 1);
+    var layout = new ErasureLayout(2, 1);
     var segments =
         List.of(
             house.segment(session, 0, 0, 100, layout), house.segment(session, 1, 100, 100, layout));
-    house.ask(COMMIT_OBJECT, House.commitment(session, "b-1", "k", Condition.NONE, segments));
+    house.ask(
+        COMMIT_OBJECT, House.commitment(session, "b-1", "k", WritePrecondition.NONE, segments));
     var request =
         house.ask(
             OPEN_REQUEST, new OpenRequest("b-1", "k", null, Priority.HIGH, "OnDemand", 0, 1000));
     var tasks = house.ask(CLAIM_HEALS, new ClaimHeals("me", 9, 60_000, false, null)).tasks();
     assertThat(tasks).hasSize(2);
-    var ends = new ArrayList<Future<Done>>();
+    var ends = new ArrayList<Future<EmptyResponse>>();
     try (var connection = house.connect();
         var held = connection.createStatement()) {
       connection.setAutoCommit(false);
@@ -72,7 +73,7 @@ class CatalogHealRacesIT {
         var end =
             new SettleHeal(
                 task.taskId(), task.attempt(), "me", "healed", null, "because", 0, false);
-        ends.add(house.bus.ask(SETTLE_HEAL, end));
+        ends.add(house.bus.request(SETTLE_HEAL, end));
       }
       house.awaitWaiting(2);
       connection.rollback();
@@ -106,7 +107,7 @@ class CatalogHealRacesIT {
         "UPDATE heal_task SET priority = 1; INSERT INTO heal_damage SELECT task_id, 0, attempt_id,"
             + " l.origin_id, 'CORRUPT', false, '', 0 FROM heal_task JOIN location l USING (write_id)"
             + " WHERE l.shard_index = 0",
-        () -> paused.add(house.bus.ask(SAVE_DRAIN, new SaveDrain("o1", "paused", null))));
+        () -> paused.add(house.bus.request(SAVE_DRAIN, new SaveDrain("o1", "paused", null))));
     paused.forEach(House::await);
     var task = house.ask(CLAIM_HEALS, new ClaimHeals("me", 9, 60_000, false, null)).tasks();
     assertThat(task).hasSize(1);
@@ -117,15 +118,15 @@ class CatalogHealRacesIT {
   @DisplayName("A7: what is asked for while another request for it is cancelled stays asked for")
   void aCancelledRequestTakesNoRowFromAnother() throws SQLException {
     house.put(session, "b-1", "k");
-    var wish = new OpenRequest("b-1", "k", null, Priority.HIGH, "OnDemand", 0, 1000);
-    var first = house.ask(OPEN_REQUEST, wish).requestId();
+    var request = new OpenRequest("b-1", "k", null, Priority.HIGH, "OnDemand", 0, 1000);
+    var first = house.ask(OPEN_REQUEST, request).requestId();
     var cancelled = new ArrayList<Future<?>>();
     beside(
         "UPDATE heal_task SET asked = true; WITH r AS (INSERT INTO heal_request (bucket, key,"
             + " version_id, priority, mode, max_retries) SELECT bucket, key, version_id, priority,"
             + " mode, max_retries FROM heal_request RETURNING request_id) INSERT INTO"
             + " heal_request_task (request_id, task_id) SELECT request_id, task_id FROM r, heal_task",
-        () -> cancelled.add(house.bus.ask(CANCEL_REQUEST, new CancelRequest(first))));
+        () -> cancelled.add(house.bus.request(CANCEL_REQUEST, new CancelRequest(first))));
     cancelled.forEach(House::await);
     var asked = new ClaimHeals("me", 9, 60_000, true, null);
     assertThat(house.ask(CLAIM_HEALS, asked).tasks()).hasSize(1);
@@ -140,8 +141,8 @@ class CatalogHealRacesIT {
     beside(
         "SELECT FROM clock FOR UPDATE",
         () -> {
-          var put = house.commitment(session, "b-1", "k", Condition.NONE);
-          commits.add(house.bus.ask(COMMIT_OBJECT, put));
+          var put = house.commitment(session, "b-1", "k", WritePrecondition.NONE);
+          commits.add(house.bus.request(COMMIT_OBJECT, put));
           house.awaitWaiting(1);
           horizons.add(house.ask(GET_HORIZON, new GetHorizon()).at());
         });

@@ -1,15 +1,15 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogContract.COMMIT_OBJECT;
-import static io.kintsugi.contract.CatalogContract.LIST_OBJECTS;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.LIST_OBJECTS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogContract.Committed;
-import io.kintsugi.contract.CatalogContract.ListObjects;
-import io.kintsugi.contract.CatalogContract.ListedObject;
-import io.kintsugi.contract.CatalogContract.ObjectPage;
-import io.kintsugi.contract.Condition;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogContract.Committed;
+import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
+import io.kintsugi.contract.catalog.CatalogContract.ListedObject;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectPage;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureCode;
 import io.vertx.core.Future;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -77,26 +77,22 @@ class CatalogListingIT {
   }
 
   /// Follows the pages to the end and compares each.
-  private static void walk(ListObjects question, Set<String> keys) {
-    var after = question.after();
-    var expected = model(question, keys);
+  private static void walk(ListObjects request, Set<String> keys) {
+    var after = request.after();
+    var expected = model(request, keys);
     int from = 0;
     while (true) {
       var page =
           house.ask(
               LIST_OBJECTS,
               new ListObjects(
-                  question.bucket(),
-                  question.prefix(),
-                  question.delimiter(),
-                  after,
-                  question.max()));
-      int to = Math.min(expected.size(), from + question.max());
+                  request.bucket(), request.prefix(), request.delimiter(), after, request.max()));
+      int to = Math.min(expected.size(), from + request.max());
       assertThat(entries(page))
-          .as("%s after %s", question, after)
+          .as("%s after %s", request, after)
           .isEqualTo(expected.subList(from, to));
       if (page.nextAfter() == null) {
-        assertThat(to).as("%s is complete", question).isEqualTo(expected.size());
+        assertThat(to).as("%s is complete", request).isEqualTo(expected.size());
         return;
       }
       assertThat(to).isLessThan(expected.size());
@@ -105,14 +101,14 @@ class CatalogListingIT {
     }
   }
 
-  private static List<String> model(ListObjects question, Set<String> keys) {
+  private static List<String> model(ListObjects request, Set<String> keys) {
     var entries = new TreeSet<>(BY_BYTES);
     for (var key : keys) {
-      if (!key.startsWith(question.prefix())) {
+      if (!key.startsWith(request.prefix())) {
         continue;
       }
-      var entry = entry(key, question.prefix(), question.delimiter());
-      var after = question.after();
+      var entry = entry(key, request.prefix(), request.delimiter());
+      var after = request.after();
       if (after == null || BY_BYTES.compare(entry, after) > 0) {
         entries.add(entry);
       }
@@ -141,12 +137,12 @@ class CatalogListingIT {
   }
 
   private static void put(String bucket, List<String> keys) {
-    List<Future<Committed>> answers =
+    List<Future<Committed>> responses =
         keys.stream()
-            .map(key -> house.commitment(session, bucket, key, Condition.NONE))
-            .map(question -> house.bus.ask(COMMIT_OBJECT, question))
+            .map(key -> house.commitment(session, bucket, key, WritePrecondition.NONE))
+            .map(request -> house.bus.request(COMMIT_OBJECT, request))
             .toList();
-    House.await(Future.all(answers));
+    House.await(Future.all(responses));
   }
 
   @Test

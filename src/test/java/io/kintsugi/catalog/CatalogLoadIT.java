@@ -1,22 +1,22 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogContract.COMMIT_OBJECT;
-import static io.kintsugi.contract.CatalogContract.DELETE_OBJECTS;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
 import static java.util.concurrent.TimeUnit.MINUTES;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.contract.CatalogContract;
-import io.kintsugi.contract.CatalogContract.ChangeBucket;
-import io.kintsugi.contract.CatalogContract.CommitObject;
-import io.kintsugi.contract.CatalogContract.Committed;
-import io.kintsugi.contract.CatalogContract.DeleteKey;
-import io.kintsugi.contract.CatalogContract.DeleteObjects;
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Segment;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.ChangeBucket;
+import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
+import io.kintsugi.contract.catalog.CatalogContract.Committed;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.sql.SQLException;
@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Test;
 
 /// Many writers at once, two catalogs on one database, and a database that goes away.
 class CatalogLoadIT {
-  private static final int ASKERS = 64;
+  private static final int CALLERS = 64;
   private House house = new House();
   private String session = "";
 
@@ -52,10 +52,10 @@ class CatalogLoadIT {
     if (n >= total) {
       return Future.succeededFuture();
     }
-    var small = new Layout(1, 2);
+    var small = new ErasureLayout(1, 2);
     List<Segment> segments = List.of(house.segment(session, 0, 0, 4096, small));
     var key = "dir/" + n % 97 + "/" + n;
-    return commit(House.commitment(session, "load", key, Condition.NONE, segments), 100)
+    return commit(House.commitment(session, "load", key, WritePrecondition.NONE, segments), 100)
         .compose(committed -> {
           done.add(committed);
           return ask(next, total, done);
@@ -63,14 +63,14 @@ class CatalogLoadIT {
   }
 
   /// As a writer does: what is unknown or could not be done now is asked for again.
-  private Future<Committed> commit(CommitObject question, int tries) {
+  private Future<Committed> commit(CommitObject request, int tries) {
     return house
         .bus
-        .ask(COMMIT_OBJECT, question)
+        .request(COMMIT_OBJECT, request)
         .recover(cause -> {
-          var failure = Failure.from(cause);
+          var failure = KintsugiException.from(cause);
           boolean again = failure.is(FailureCode.UNAVAILABLE) || failure.is(FailureCode.TIMEOUT);
-          return again && tries > 0 ? commit(question, tries - 1) : Future.failedFuture(failure);
+          return again && tries > 0 ? commit(request, tries - 1) : Future.failedFuture(failure);
         });
   }
 
@@ -79,7 +79,7 @@ class CatalogLoadIT {
     var done = new CopyOnWriteArrayList<Committed>();
     Promise<Void> all = Promise.promise();
     house.vertx.runOnContext(_ ->
-        Future.all(IntStream.range(0, ASKERS).mapToObj(_ -> ask(next, total, done)).toList())
+        Future.all(IntStream.range(0, CALLERS).mapToObj(_ -> ask(next, total, done)).toList())
             .<Void>mapEmpty()
             .onComplete(all));
     House.await(all.future());
@@ -128,10 +128,10 @@ class CatalogLoadIT {
     if (n >= total) {
       return Future.succeededFuture();
     }
-    var key = new DeleteKey("dir/" + n % 97 + "/" + n, null, Condition.NONE);
+    var key = new DeleteKey("dir/" + n % 97 + "/" + n, null, WritePrecondition.NONE);
     return catalog
         .bus
-        .ask(DELETE_OBJECTS, new DeleteObjects("load", List.of(key)))
+        .request(DELETE_OBJECTS, new DeleteObjects("load", List.of(key)))
         .compose(_ -> delete(catalog, next, total));
   }
 
@@ -158,17 +158,17 @@ class CatalogLoadIT {
   @Test
   void aConditionHoldsBetweenTwoCatalogsOnOneDatabase() {
     var other = House.second(house);
-    var absent = new Condition(null, "*");
+    var absent = new WritePrecondition(null, "*");
     for (int round = 0; round < 10; round++) {
       var key = "k" + round;
-      var answers =
+      var responses =
           IntStream.range(0, 20)
               .mapToObj(i ->
                   (i % 2 == 0 ? house : other)
-                      .bus.ask(COMMIT_OBJECT, house.commitment(session, "load", key, absent)))
+                      .bus.request(COMMIT_OBJECT, house.commitment(session, "load", key, absent)))
               .toList();
-      House.await(Future.join(answers).transform(_ -> Future.succeededFuture()));
-      assertThat(answers.stream().filter(Future::succeeded)).hasSize(1);
+      House.await(Future.join(responses).transform(_ -> Future.succeededFuture()));
+      assertThat(responses.stream().filter(Future::succeeded)).hasSize(1);
     }
     other.close();
   }
@@ -203,7 +203,8 @@ class CatalogLoadIT {
             + database
             + "'");
     var failure =
-        house.refusal(COMMIT_OBJECT, house.commitment(session, "load", "k", Condition.NONE));
+        house.refusal(
+            COMMIT_OBJECT, house.commitment(session, "load", "k", WritePrecondition.NONE));
     assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
     assertThat(failure.text()).contains("database").doesNotContain("FATAL");
     house.admin("ALTER DATABASE " + database + " ALLOW_CONNECTIONS true");

@@ -1,46 +1,46 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogContract.COMMIT_OBJECT;
-import static io.kintsugi.contract.CatalogContract.DELETE_OBJECTS;
-import static io.kintsugi.contract.CatalogHealContract.CLAIM_HEALS;
-import static io.kintsugi.contract.CatalogHealContract.MOVE_SHARDS;
-import static io.kintsugi.contract.CatalogHealContract.REPORT_DAMAGE;
-import static io.kintsugi.contract.CatalogOriginContract.SAVE_ORIGIN_ROW;
-import static io.kintsugi.contract.CatalogPackContract.FIND_SHARDS;
-import static io.kintsugi.contract.CatalogPackContract.LIST_PACKS;
-import static io.kintsugi.contract.CatalogPackContract.LIST_RECORDS;
-import static io.kintsugi.contract.CatalogPackContract.NOTE_PACKS_VERIFIED;
-import static io.kintsugi.contract.CatalogPackContract.SUM_PACKS;
-import static io.kintsugi.contract.CatalogScanContract.LIST_EXTENTS;
-import static io.kintsugi.contract.CatalogScanContract.LIST_SHARDS;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.CLAIM_HEALS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.MOVE_SHARDS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.REPORT_DAMAGE;
+import static io.kintsugi.contract.catalog.CatalogOriginContract.SAVE_ORIGIN_ROW;
+import static io.kintsugi.contract.catalog.CatalogPackContract.FIND_SHARDS;
+import static io.kintsugi.contract.catalog.CatalogPackContract.LIST_PACKS;
+import static io.kintsugi.contract.catalog.CatalogPackContract.LIST_RECORDS;
+import static io.kintsugi.contract.catalog.CatalogPackContract.NOTE_PACKS_VERIFIED;
+import static io.kintsugi.contract.catalog.CatalogPackContract.SUM_PACKS;
+import static io.kintsugi.contract.catalog.CatalogScanContract.LIST_EXTENTS;
+import static io.kintsugi.contract.catalog.CatalogScanContract.LIST_SHARDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogContract.DeleteKey;
-import io.kintsugi.contract.CatalogContract.DeleteObjects;
-import io.kintsugi.contract.CatalogHealContract.ClaimHeals;
-import io.kintsugi.contract.CatalogHealContract.Damage;
-import io.kintsugi.contract.CatalogHealContract.Move;
-import io.kintsugi.contract.CatalogHealContract.MoveShards;
-import io.kintsugi.contract.CatalogHealContract.ReportDamage;
-import io.kintsugi.contract.CatalogOriginContract.SaveOriginRow;
-import io.kintsugi.contract.CatalogPackContract.FindShards;
-import io.kintsugi.contract.CatalogPackContract.ListPacks;
-import io.kintsugi.contract.CatalogPackContract.ListRecords;
-import io.kintsugi.contract.CatalogPackContract.NotePacksVerified;
-import io.kintsugi.contract.CatalogPackContract.PackRef;
-import io.kintsugi.contract.CatalogPackContract.PackSum;
-import io.kintsugi.contract.CatalogPackContract.RecordRow;
-import io.kintsugi.contract.CatalogPackContract.Scope;
-import io.kintsugi.contract.CatalogPackContract.SumPacks;
-import io.kintsugi.contract.CatalogScanContract.ListExtents;
-import io.kintsugi.contract.CatalogScanContract.ListShards;
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Evidence;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Location;
-import io.kintsugi.contract.Packed;
-import io.kintsugi.contract.Segment;
-import io.kintsugi.format.Names;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.Move;
+import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
+import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
+import io.kintsugi.contract.catalog.CatalogPackContract.FindShards;
+import io.kintsugi.contract.catalog.CatalogPackContract.ListPacks;
+import io.kintsugi.contract.catalog.CatalogPackContract.ListRecords;
+import io.kintsugi.contract.catalog.CatalogPackContract.NotePacksVerified;
+import io.kintsugi.contract.catalog.CatalogPackContract.PackRef;
+import io.kintsugi.contract.catalog.CatalogPackContract.PackSum;
+import io.kintsugi.contract.catalog.CatalogPackContract.RecordRow;
+import io.kintsugi.contract.catalog.CatalogPackContract.Scope;
+import io.kintsugi.contract.catalog.CatalogPackContract.SumPacks;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListExtents;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -74,26 +74,28 @@ class CatalogPacksIT {
 
   /// Puts an object whose copies lie at that offset of pack `number` on o0, o1 and o2.
   private Segment put(String bucket, String key, int number, long offset) {
-    var file = house.segment(session, 0, 0, 700, new Layout(1, 2));
-    var places = new ArrayList<Location>();
+    var file = house.segment(session, 0, 0, 700, new ErasureLayout(1, 2));
+    var places = new ArrayList<ShardLocation>();
     for (var at : file.locations()) {
       places.add(packed(at, PACK + number, offset));
     }
     var segment = file.withLocations(places);
     house.ask(
-        COMMIT_OBJECT, House.commitment(session, bucket, key, Condition.NONE, List.of(segment)));
+        COMMIT_OBJECT,
+        House.commitment(session, bucket, key, WritePrecondition.NONE, List.of(segment)));
     return segment;
   }
 
-  private static Location packed(Location at, String pack, long offset) {
-    var place = new Packed(pack, offset, RECORD_BYTES);
-    return new Location(at.index(), at.attemptId(), at.originId(), at.incarnation(), true, place);
+  private static ShardLocation packed(ShardLocation at, String pack, long offset) {
+    var place = new PackLocation(pack, offset, RECORD_BYTES);
+    return new ShardLocation(
+        at.index(), at.attemptId(), at.originId(), at.incarnation(), true, place);
   }
 
   private void delete(String bucket, String key) {
     house.ask(
         DELETE_OBJECTS,
-        new DeleteObjects(bucket, List.of(new DeleteKey(key, null, Condition.NONE))));
+        new DeleteObjects(bucket, List.of(new DeleteKey(key, null, WritePrecondition.NONE))));
   }
 
   private List<PackSum> sums(String origin, Scope scope) {
@@ -226,29 +228,30 @@ class CatalogPacksIT {
   void aSegmentIsInItsLeafUntilAllOfItLiesInPacks() {
     var whole = put("photos", "a", 1, 0);
     assertThat(leafOf(whole)).isEmpty();
-    var file = house.segment(session, 0, 0, 700, new Layout(1, 2));
+    var file = house.segment(session, 0, 0, 700, new ErasureLayout(1, 2));
     var places = new ArrayList<>(file.locations());
     places.set(0, packed(places.get(0), PACK + 1, 4096));
     places.set(2, packed(places.get(2), PACK + 1, 4096));
     var mixed = House.missing(file.withLocations(places), 1);
     house.ask(
-        COMMIT_OBJECT, House.commitment(session, "photos", "m", Condition.NONE, List.of(mixed)));
+        COMMIT_OBJECT,
+        House.commitment(session, "photos", "m", WritePrecondition.NONE, List.of(mixed)));
     assertThat(leafOf(mixed)).containsExactly(mixed.writeId());
 
     var lost = mixed.locations().get(1);
     var damage =
         new Damage(
-            mixed.writeId(), 1, lost.attemptId(), lost.originId(), Evidence.MISSING, false, "");
+            mixed.writeId(), 1, lost.attemptId(), lost.originId(), ShardStatus.MISSING, false, "");
     house.ask(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
     var task =
         house.ask(CLAIM_HEALS, new ClaimHeals("me", 1, 60_000, false, null)).tasks().getFirst();
-    var place = new Location(1, house.id(session), "o1", House.ORIGIN_INCARNATION, true);
+    var place = new ShardLocation(1, house.id(session), "o1", House.ORIGIN_INCARNATION, true);
     var move = new Move(lost.attemptId(), packed(place, PACK + 2, 0));
     house.ask(
         MOVE_SHARDS,
         new MoveShards(session, task.taskId(), task.attempt(), mixed.writeId(), List.of(move)));
     assertThat(leafOf(mixed)).isEmpty();
-    var back = new Location(1, house.id(session), "o1", House.ORIGIN_INCARNATION, true);
+    var back = new ShardLocation(1, house.id(session), "o1", House.ORIGIN_INCARNATION, true);
     var again = new Move(place.attemptId(), back);
     house.ask(
         MOVE_SHARDS,
@@ -257,7 +260,7 @@ class CatalogPacksIT {
   }
 
   private List<String> leafOf(Segment segment) {
-    var leaf = Names.leaf(WriteId.parse(segment.writeId()));
+    var leaf = StoragePaths.leaf(WriteId.parse(segment.writeId()));
     var listed =
         house.ask(LIST_SHARDS, new ListShards(leaf, null, 100)).segments().stream()
             .map(row -> row.segment().writeId())

@@ -1,64 +1,64 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogAbsenceContract.DECLARE_LOST;
-import static io.kintsugi.contract.CatalogAbsenceContract.LIST_ABSENCES;
-import static io.kintsugi.contract.CatalogCollectContract.CONFIRM_GONE;
-import static io.kintsugi.contract.CatalogCollectContract.HOLD_COLLECTION;
-import static io.kintsugi.contract.CatalogCollectContract.LIST_REMNANTS;
-import static io.kintsugi.contract.CatalogCollectContract.LIST_VERDICTS;
-import static io.kintsugi.contract.CatalogCollectContract.MOVE_RECORDS;
-import static io.kintsugi.contract.CatalogCollectContract.NOTE_VERDICTS;
-import static io.kintsugi.contract.CatalogCollectContract.RETIRE_SEGMENTS;
-import static io.kintsugi.contract.CatalogCollectContract.SET_BRAKE;
-import static io.kintsugi.contract.CatalogContract.CLOSE_SESSION;
-import static io.kintsugi.contract.CatalogContract.COMMIT_OBJECT;
-import static io.kintsugi.contract.CatalogContract.DELETE_OBJECTS;
-import static io.kintsugi.contract.CatalogJournalContract.BEGIN_REBUILD;
-import static io.kintsugi.contract.CatalogJournalContract.FIND_UNKNOWN;
-import static io.kintsugi.contract.CatalogJournalContract.FINISH_REBUILD;
-import static io.kintsugi.contract.CatalogJournalContract.LOAD_SNAPSHOT;
-import static io.kintsugi.contract.CatalogJournalContract.MAKE_SNAPSHOT;
-import static io.kintsugi.contract.CatalogJournalContract.READ_CHANGES;
-import static io.kintsugi.contract.CatalogJournalContract.READ_SNAPSHOT;
-import static io.kintsugi.contract.CatalogJournalContract.REPLAY_CHANGES;
-import static io.kintsugi.contract.CatalogJournalContract.SET_GUARD;
-import static io.kintsugi.contract.CatalogOriginContract.SAVE_ORIGIN_ROW;
+import static io.kintsugi.contract.catalog.CatalogContract.CLOSE_SESSION;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
+import static io.kintsugi.contract.catalog.CatalogGcContract.CONFIRM_GONE;
+import static io.kintsugi.contract.catalog.CatalogGcContract.HOLD_COLLECTION;
+import static io.kintsugi.contract.catalog.CatalogGcContract.LIST_REMNANTS;
+import static io.kintsugi.contract.catalog.CatalogGcContract.LIST_VERDICTS;
+import static io.kintsugi.contract.catalog.CatalogGcContract.MOVE_RECORDS;
+import static io.kintsugi.contract.catalog.CatalogGcContract.NOTE_VERDICTS;
+import static io.kintsugi.contract.catalog.CatalogGcContract.RETIRE_SEGMENTS;
+import static io.kintsugi.contract.catalog.CatalogGcContract.SET_BRAKE;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.BEGIN_REBUILD;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.FIND_UNKNOWN;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.FINISH_REBUILD;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.LOAD_SNAPSHOT;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.MAKE_SNAPSHOT;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_CHANGES;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_SNAPSHOT;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.REPLAY_CHANGES;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.SET_GUARD;
+import static io.kintsugi.contract.catalog.CatalogOriginContract.SAVE_ORIGIN_ROW;
+import static io.kintsugi.contract.catalog.CatalogOutageContract.DECLARE_LOST;
+import static io.kintsugi.contract.catalog.CatalogOutageContract.LIST_ABSENCES;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogAbsenceContract.DeclareLost;
-import io.kintsugi.contract.CatalogAbsenceContract.ListAbsences;
-import io.kintsugi.contract.CatalogCollectContract.ConfirmGone;
-import io.kintsugi.contract.CatalogCollectContract.HoldCollection;
-import io.kintsugi.contract.CatalogCollectContract.ListRemnants;
-import io.kintsugi.contract.CatalogCollectContract.ListVerdicts;
-import io.kintsugi.contract.CatalogCollectContract.MoveRecords;
-import io.kintsugi.contract.CatalogCollectContract.NoteVerdicts;
-import io.kintsugi.contract.CatalogCollectContract.RecordMove;
-import io.kintsugi.contract.CatalogCollectContract.RetireSegments;
-import io.kintsugi.contract.CatalogCollectContract.SetBrake;
-import io.kintsugi.contract.CatalogCollectContract.Verdict;
-import io.kintsugi.contract.CatalogCollectContract.Verdicts;
-import io.kintsugi.contract.CatalogContract.CloseSession;
-import io.kintsugi.contract.CatalogContract.DeleteKey;
-import io.kintsugi.contract.CatalogContract.DeleteObjects;
-import io.kintsugi.contract.CatalogJournalContract.BeginRebuild;
-import io.kintsugi.contract.CatalogJournalContract.FindUnknown;
-import io.kintsugi.contract.CatalogJournalContract.FinishRebuild;
-import io.kintsugi.contract.CatalogJournalContract.LoadSnapshot;
-import io.kintsugi.contract.CatalogJournalContract.MakeSnapshot;
-import io.kintsugi.contract.CatalogJournalContract.ReadChanges;
-import io.kintsugi.contract.CatalogJournalContract.ReadSnapshot;
-import io.kintsugi.contract.CatalogJournalContract.ReplayChanges;
-import io.kintsugi.contract.CatalogJournalContract.SetGuard;
-import io.kintsugi.contract.CatalogJournalContract.SnapshotRow;
-import io.kintsugi.contract.CatalogOriginContract.SaveOriginRow;
-import io.kintsugi.contract.Condition;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.Reached;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Location;
-import io.kintsugi.contract.Packed;
-import io.kintsugi.contract.Segment;
+import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogGcContract.ConfirmGone;
+import io.kintsugi.contract.catalog.CatalogGcContract.HoldCollection;
+import io.kintsugi.contract.catalog.CatalogGcContract.ListRemnants;
+import io.kintsugi.contract.catalog.CatalogGcContract.ListVerdicts;
+import io.kintsugi.contract.catalog.CatalogGcContract.MoveRecords;
+import io.kintsugi.contract.catalog.CatalogGcContract.NoteVerdicts;
+import io.kintsugi.contract.catalog.CatalogGcContract.RecordMove;
+import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
+import io.kintsugi.contract.catalog.CatalogGcContract.SetBrake;
+import io.kintsugi.contract.catalog.CatalogGcContract.Verdict;
+import io.kintsugi.contract.catalog.CatalogGcContract.Verdicts;
+import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FindUnknown;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FinishRebuild;
+import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
+import io.kintsugi.contract.catalog.CatalogJournalContract.MakeSnapshot;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReadSnapshot;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SetGuard;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
+import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
+import io.kintsugi.contract.catalog.CatalogOutageContract.DeclareLost;
+import io.kintsugi.contract.catalog.CatalogOutageContract.ListAbsences;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.WritePrecondition;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.sql.SQLException;
@@ -81,11 +81,12 @@ class CatalogRebuildCollectedIT {
   private record Snapshot(long seq, List<SnapshotRow> rows) {}
 
   private static Segment packed(House house, String session, int number) {
-    var segment = house.segment(session, 0, 0, 100, new Layout(1, 2));
-    var locations = new ArrayList<Location>();
+    var segment = house.segment(session, 0, 0, 100, new ErasureLayout(1, 2));
+    var locations = new ArrayList<ShardLocation>();
     for (var at : segment.locations()) {
-      var place = new Packed(PACK + 1, 1024L * number, 1000);
-      locations.add(new Location(at.index(), at.attemptId(), at.originId(), LIFE, true, place));
+      var place = new PackLocation(PACK + 1, 1024L * number, 1000);
+      locations.add(
+          new ShardLocation(at.index(), at.attemptId(), at.originId(), LIFE, true, place));
     }
     return segment.withLocations(locations);
   }
@@ -114,7 +115,7 @@ class CatalogRebuildCollectedIT {
   private static void delete(House house, String key) {
     house.ask(
         DELETE_OBJECTS,
-        new DeleteObjects("photos", List.of(new DeleteKey(key, null, Condition.NONE))));
+        new DeleteObjects("photos", List.of(new DeleteKey(key, null, WritePrecondition.NONE))));
   }
 
   private static Snapshot snapshot(House house) {
@@ -145,7 +146,7 @@ class CatalogRebuildCollectedIT {
                       at.index(),
                       at.attemptId(),
                       house.id(copier),
-                      new Packed(PACK + 2, 1024L * number, 1000)))));
+                      new PackLocation(PACK + 2, 1024L * number, 1000)))));
     }
   }
 
@@ -183,7 +184,7 @@ class CatalogRebuildCollectedIT {
         kept.add(segment);
         lost.ask(
             COMMIT_OBJECT,
-            House.commitment(session, "photos", "k" + i, Condition.NONE, List.of(segment)));
+            House.commitment(session, "photos", "k" + i, WritePrecondition.NONE, List.of(segment)));
         lost.put(session, "photos", "file" + i);
       }
       for (int i = 0; i < 4; i++) {
@@ -235,7 +236,7 @@ class CatalogRebuildCollectedIT {
 
   private static void free(House house) {
     house.ask(SET_GUARD, new SetGuard("free", null, null));
-    house.bus.answer(JournalContract.REACH, _ -> Future.succeededFuture(new Reached(1)));
+    house.bus.handle(JournalContract.REACH, _ -> Future.succeededFuture(new Reached(1)));
   }
 
   private static Verdicts verdicts(House house, String origin) {

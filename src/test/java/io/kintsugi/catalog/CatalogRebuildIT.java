@@ -1,90 +1,90 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogAbsenceContract.DECLARE_LOST;
-import static io.kintsugi.contract.CatalogAbsenceContract.NOTE_ABSENCES;
-import static io.kintsugi.contract.CatalogAbsenceContract.TRIM_SHARDS;
-import static io.kintsugi.contract.CatalogContract.CHANGE_BUCKET;
-import static io.kintsugi.contract.CatalogContract.CLOSE_SESSION;
-import static io.kintsugi.contract.CatalogContract.COMMIT_OBJECT;
-import static io.kintsugi.contract.CatalogContract.DELETE_BUCKET;
-import static io.kintsugi.contract.CatalogContract.DELETE_OBJECTS;
-import static io.kintsugi.contract.CatalogContract.FIND_OBJECT;
-import static io.kintsugi.contract.CatalogContract.RENEW_SESSION;
-import static io.kintsugi.contract.CatalogHealContract.CLAIM_HEALS;
-import static io.kintsugi.contract.CatalogHealContract.MOVE_SHARDS;
-import static io.kintsugi.contract.CatalogHealContract.REPORT_DAMAGE;
-import static io.kintsugi.contract.CatalogJournalContract.ADOPT_VERSION;
-import static io.kintsugi.contract.CatalogJournalContract.BEGIN_REBUILD;
-import static io.kintsugi.contract.CatalogJournalContract.FIND_GAPPED;
-import static io.kintsugi.contract.CatalogJournalContract.FIND_UNKNOWN;
-import static io.kintsugi.contract.CatalogJournalContract.FINISH_REBUILD;
-import static io.kintsugi.contract.CatalogJournalContract.GET_JOURNAL_STATE;
-import static io.kintsugi.contract.CatalogJournalContract.LOAD_SNAPSHOT;
-import static io.kintsugi.contract.CatalogJournalContract.MAKE_SNAPSHOT;
-import static io.kintsugi.contract.CatalogJournalContract.READ_CHANGES;
-import static io.kintsugi.contract.CatalogJournalContract.READ_SNAPSHOT;
-import static io.kintsugi.contract.CatalogJournalContract.REPLAY_CHANGES;
-import static io.kintsugi.contract.CatalogJournalContract.SET_GUARD;
-import static io.kintsugi.contract.CatalogRelayContract.SWAP_SEGMENT;
-import static io.kintsugi.contract.UploadContract.ABORT_UPLOAD;
-import static io.kintsugi.contract.UploadContract.COMMIT_PART;
-import static io.kintsugi.contract.UploadContract.COMPLETE_UPLOAD;
-import static io.kintsugi.contract.UploadContract.CREATE_UPLOAD;
+import static io.kintsugi.contract.catalog.CatalogContract.CHANGE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.CLOSE_SESSION;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
+import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.RENEW_SESSION;
+import static io.kintsugi.contract.catalog.CatalogHealContract.CLAIM_HEALS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.MOVE_SHARDS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.REPORT_DAMAGE;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.ADOPT_VERSION;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.BEGIN_REBUILD;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.FIND_GAPPED;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.FIND_UNKNOWN;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.FINISH_REBUILD;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.GET_JOURNAL_STATE;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.LOAD_SNAPSHOT;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.MAKE_SNAPSHOT;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_CHANGES;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_SNAPSHOT;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.REPLAY_CHANGES;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.SET_GUARD;
+import static io.kintsugi.contract.catalog.CatalogMultipartContract.ABORT_UPLOAD;
+import static io.kintsugi.contract.catalog.CatalogMultipartContract.COMMIT_PART;
+import static io.kintsugi.contract.catalog.CatalogMultipartContract.COMPLETE_UPLOAD;
+import static io.kintsugi.contract.catalog.CatalogMultipartContract.CREATE_UPLOAD;
+import static io.kintsugi.contract.catalog.CatalogOutageContract.DECLARE_LOST;
+import static io.kintsugi.contract.catalog.CatalogOutageContract.NOTE_ABSENCES;
+import static io.kintsugi.contract.catalog.CatalogOutageContract.TRIM_SHARDS;
+import static io.kintsugi.contract.catalog.CatalogRestripeContract.SWAP_SEGMENT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogAbsenceContract.Absence;
-import io.kintsugi.contract.CatalogAbsenceContract.DeclareLost;
-import io.kintsugi.contract.CatalogAbsenceContract.NoteAbsences;
-import io.kintsugi.contract.CatalogAbsenceContract.Trim;
-import io.kintsugi.contract.CatalogAbsenceContract.TrimShards;
-import io.kintsugi.contract.CatalogContract.ChangeBucket;
-import io.kintsugi.contract.CatalogContract.CloseSession;
-import io.kintsugi.contract.CatalogContract.CommitObject;
-import io.kintsugi.contract.CatalogContract.DeleteBucket;
-import io.kintsugi.contract.CatalogContract.DeleteKey;
-import io.kintsugi.contract.CatalogContract.DeleteObjects;
-import io.kintsugi.contract.CatalogContract.FindObject;
-import io.kintsugi.contract.CatalogContract.RenewSession;
-import io.kintsugi.contract.CatalogHealContract.ClaimHeals;
-import io.kintsugi.contract.CatalogHealContract.Damage;
-import io.kintsugi.contract.CatalogHealContract.HealTask;
-import io.kintsugi.contract.CatalogHealContract.Move;
-import io.kintsugi.contract.CatalogHealContract.MoveShards;
-import io.kintsugi.contract.CatalogHealContract.ReportDamage;
-import io.kintsugi.contract.CatalogJournalContract.AdoptVersion;
-import io.kintsugi.contract.CatalogJournalContract.BeginRebuild;
-import io.kintsugi.contract.CatalogJournalContract.Change;
-import io.kintsugi.contract.CatalogJournalContract.FindGapped;
-import io.kintsugi.contract.CatalogJournalContract.FindUnknown;
-import io.kintsugi.contract.CatalogJournalContract.FinishRebuild;
-import io.kintsugi.contract.CatalogJournalContract.GetJournalState;
-import io.kintsugi.contract.CatalogJournalContract.LoadSnapshot;
-import io.kintsugi.contract.CatalogJournalContract.MakeSnapshot;
-import io.kintsugi.contract.CatalogJournalContract.PackFile;
-import io.kintsugi.contract.CatalogJournalContract.ReadChanges;
-import io.kintsugi.contract.CatalogJournalContract.ReadSnapshot;
-import io.kintsugi.contract.CatalogJournalContract.ReplayChanges;
-import io.kintsugi.contract.CatalogJournalContract.SetGuard;
-import io.kintsugi.contract.CatalogJournalContract.SnapshotRow;
-import io.kintsugi.contract.CatalogOriginContract;
-import io.kintsugi.contract.CatalogOriginContract.SaveOriginRow;
-import io.kintsugi.contract.CatalogPolicyContract;
-import io.kintsugi.contract.CatalogPolicyContract.SavePolicyRow;
-import io.kintsugi.contract.CatalogRelayContract.SwapSegment;
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Evidence;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.Reached;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Location;
-import io.kintsugi.contract.Packed;
-import io.kintsugi.contract.Segment;
-import io.kintsugi.contract.UploadContract.AbortUpload;
-import io.kintsugi.contract.UploadContract.CommitPart;
-import io.kintsugi.contract.UploadContract.CompleteUpload;
-import io.kintsugi.contract.UploadContract.CreateUpload;
-import io.kintsugi.contract.UploadContract.PartRef;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogContract.ChangeBucket;
+import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
+import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
+import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
+import io.kintsugi.contract.catalog.CatalogHealContract.Move;
+import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
+import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.catalog.CatalogJournalContract.AdoptVersion;
+import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
+import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FindGapped;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FindUnknown;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FinishRebuild;
+import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
+import io.kintsugi.contract.catalog.CatalogJournalContract.MakeSnapshot;
+import io.kintsugi.contract.catalog.CatalogJournalContract.PackFile;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReadSnapshot;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SetGuard;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CompleteUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
+import io.kintsugi.contract.catalog.CatalogOutageContract.Absence;
+import io.kintsugi.contract.catalog.CatalogOutageContract.DeclareLost;
+import io.kintsugi.contract.catalog.CatalogOutageContract.NoteAbsences;
+import io.kintsugi.contract.catalog.CatalogOutageContract.Trim;
+import io.kintsugi.contract.catalog.CatalogOutageContract.TrimShards;
+import io.kintsugi.contract.catalog.CatalogPolicyContract;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureCode;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.sql.SQLException;
@@ -185,8 +185,8 @@ class CatalogRebuildIT {
       return "key " + random.nextInt(12) + (random.nextBoolean() ? " ü" : "");
     }
 
-    private CommitObject commitment(Condition condition) {
-      var layout = new Layout(2, 1);
+    private CommitObject commitment(WritePrecondition condition) {
+      var layout = new ErasureLayout(2, 1);
       var segments = new ArrayList<Segment>();
       segments.add(house.segment(session(), 0, 0, 100, layout));
       if (random.nextInt(4) == 0) {
@@ -202,12 +202,12 @@ class CatalogRebuildIT {
     }
 
     private static Segment packed(Segment segment) {
-      var locations = new ArrayList<Location>();
+      var locations = new ArrayList<ShardLocation>();
       for (var at : segment.locations()) {
-        var pack = new Packed("packs/" + "a".repeat(16) + "-1", 64L * at.index(), 5100);
+        var pack = new PackLocation("packs/" + "a".repeat(16) + "-1", 64L * at.index(), 5100);
         locations.add(
             at.landed()
-                ? new Location(
+                ? new ShardLocation(
                     at.index(), at.attemptId(), at.originId(), at.incarnation(), true, pack)
                 : at);
       }
@@ -222,7 +222,7 @@ class CatalogRebuildIT {
 
     private void step(int what) {
       switch (what) {
-        case 0, 1, 2, 3, 4 -> house.ask(COMMIT_OBJECT, commitment(Condition.NONE));
+        case 0, 1, 2, 3, 4 -> house.ask(COMMIT_OBJECT, commitment(WritePrecondition.NONE));
         case 5 -> refused();
         case 6, 7 ->
             house.ask(
@@ -231,7 +231,7 @@ class CatalogRebuildIT {
                     "photos",
                     List.of(key(), key()).stream()
                         .distinct()
-                        .map(k -> new DeleteKey(k, null, Condition.NONE))
+                        .map(k -> new DeleteKey(k, null, WritePrecondition.NONE))
                         .toList()));
         case 8 -> house.bucket("more-" + ++buckets);
         case 9 -> changeBucket();
@@ -250,18 +250,18 @@ class CatalogRebuildIT {
 
     /// Under a key that exists.
     private void refused() {
-      var there = commitment(Condition.NONE);
+      var there = commitment(WritePrecondition.NONE);
       house.ask(COMMIT_OBJECT, there);
-      var again = commitment(new Condition(null, "*"));
+      var again = commitment(new WritePrecondition(null, "*"));
       var refused =
           House.commitment(
-              session(), "photos", there.key(), new Condition(null, "*"), again.segments());
+              session(), "photos", there.key(), new WritePrecondition(null, "*"), again.segments());
       assertThat(house.refusal(COMMIT_OBJECT, refused).code())
           .isEqualTo(FailureCode.PRECONDITION_FAILED);
     }
 
     private void changeBucket() {
-      var layout = random.nextBoolean() ? new Layout(3, 2) : null;
+      var layout = random.nextBoolean() ? new ErasureLayout(3, 2) : null;
       house.ask(
           CHANGE_BUCKET, new ChangeBucket("photos", layout, "critical", null, "refuse", null));
     }
@@ -290,8 +290,8 @@ class CatalogRebuildIT {
             new DeleteObjects(
                 "photos",
                 List.of(
-                    new DeleteKey(one[0], one[1], Condition.NONE),
-                    new DeleteKey(one[0], null, Condition.NONE))));
+                    new DeleteKey(one[0], one[1], WritePrecondition.NONE),
+                    new DeleteKey(one[0], null, WritePrecondition.NONE))));
       }
     }
 
@@ -306,7 +306,7 @@ class CatalogRebuildIT {
 
     private CommitPart part(
         String bucket, String uploadId, String key, int number, long sizeBytes) {
-      var segment = house.segment(session(), 0, 0, sizeBytes, new Layout(2, 1));
+      var segment = house.segment(session(), 0, 0, sizeBytes, new ErasureLayout(2, 1));
       return new CommitPart(
           session(), bucket, key, uploadId, number, sizeBytes, MD5, List.of(segment));
     }
@@ -323,12 +323,13 @@ class CatalogRebuildIT {
         house.ask(ABORT_UPLOAD, new AbortUpload("photos", key, id));
       } else if (end) {
         var parts = List.of(new PartRef(1, MD5), new PartRef(5, MD5));
-        house.ask(COMPLETE_UPLOAD, new CompleteUpload("photos", key, id, parts, Condition.NONE));
+        house.ask(
+            COMPLETE_UPLOAD, new CompleteUpload("photos", key, id, parts, WritePrecondition.NONE));
       }
     }
 
     private void moveShard() {
-      var put = commitment(Condition.NONE);
+      var put = commitment(WritePrecondition.NONE);
       house.ask(COMMIT_OBJECT, put);
       var segment = put.segments().getFirst();
       var lost = segment.locations().get(1);
@@ -341,7 +342,7 @@ class CatalogRebuildIT {
                       1,
                       lost.attemptId(),
                       lost.originId(),
-                      Evidence.MISSING,
+                      ShardStatus.MISSING,
                       false,
                       "gone")),
               "scan",
@@ -351,7 +352,7 @@ class CatalogRebuildIT {
           house.ask(CLAIM_HEALS, new ClaimHeals("healer", 1000, 60_000, false, null)).tasks();
       for (var task : tasks) {
         if (task.segment().writeId().equals(segment.writeId())) {
-          var to = new Location(1, house.id(session()), "o7", House.ORIGIN_INCARNATION, true);
+          var to = new ShardLocation(1, house.id(session()), "o7", House.ORIGIN_INCARNATION, true);
           house.ask(
               MOVE_SHARDS,
               new MoveShards(
@@ -375,7 +376,7 @@ class CatalogRebuildIT {
                       1,
                       lost.attemptId(),
                       lost.originId(),
-                      Evidence.ABSENT,
+                      ShardStatus.ABSENT,
                       false,
                       "away")),
               "absent",
@@ -392,7 +393,7 @@ class CatalogRebuildIT {
 
     /// A copy beside one of an absent origin; at times one of the two goes again.
     private void absentShard() {
-      var put = commitment(Condition.NONE);
+      var put = commitment(WritePrecondition.NONE);
       house.ask(COMMIT_OBJECT, put);
       var segment = put.segments().getFirst();
       var lost = segment.locations().get(1);
@@ -404,7 +405,7 @@ class CatalogRebuildIT {
       if (task == null) {
         return;
       }
-      var to = new Location(1, house.id(session()), "o7", House.ORIGIN_INCARNATION, true);
+      var to = new ShardLocation(1, house.id(session()), "o7", House.ORIGIN_INCARNATION, true);
       house.ask(
           MOVE_SHARDS,
           new MoveShards(
@@ -424,12 +425,12 @@ class CatalogRebuildIT {
     }
 
     private void relay() {
-      var put = commitment(Condition.NONE);
+      var put = commitment(WritePrecondition.NONE);
       house.ask(COMMIT_OBJECT, put);
-      relay(put.segments().getLast(), new Layout(4, 2));
+      relay(put.segments().getLast(), new ErasureLayout(4, 2));
     }
 
-    private void relay(Segment old, Layout layout) {
+    private void relay(Segment old, ErasureLayout layout) {
       var task = taskOf(old);
       if (task != null) {
         var wide = house.segment(session(), 0, 0, old.sizeBytes(), layout);
@@ -513,7 +514,7 @@ class CatalogRebuildIT {
         assertThat(house.ask(FINISH_REBUILD, new FinishRebuild()).seq()).isEqualTo(last);
         assertThat(rows(house)).isEqualTo(rows);
         house.ask(SET_GUARD, new SetGuard("free", null, null));
-        house.bus.answer(JournalContract.REACH, _ -> Future.succeededFuture(new Reached(last)));
+        house.bus.handle(JournalContract.REACH, _ -> Future.succeededFuture(new Reached(last)));
         house.bucket("after");
         house.put(house.session(), "after", "k");
       }
@@ -550,11 +551,11 @@ class CatalogRebuildIT {
       var over = lost.session();
       var open = lost.session();
       lost.put(open, "bbb", "there");
-      var refused = lost.commitment(open, "bbb", "there", new Condition(null, "*"));
+      var refused = lost.commitment(open, "bbb", "there", new WritePrecondition(null, "*"));
       lost.refusal(COMMIT_OBJECT, refused);
-      var givenUp = lost.commitment(over, "bbb", "there", Condition.NONE);
+      var givenUp = lost.commitment(over, "bbb", "there", WritePrecondition.NONE);
       lost.ask(CLOSE_SESSION, new CloseSession(over));
-      var last = lost.commitment(open, "bbb", "there", Condition.NONE);
+      var last = lost.commitment(open, "bbb", "there", WritePrecondition.NONE);
       var below = lost.session();
       var early = lost.id(below);
       lost.ask(RENEW_SESSION, new RenewSession(below, 1_000_000));
@@ -598,10 +599,10 @@ class CatalogRebuildIT {
       lost.bucket("bbb");
       var began = Instant.now();
       var session = lost.session();
-      var first = lost.commitment(session, "bbb", "k", Condition.NONE);
-      var second = lost.commitment(session, "bbb", "k", Condition.NONE);
-      var third = lost.commitment(session, "bbb", "k", Condition.NONE);
-      var old = lost.commitment(session, "bbb", "old", Condition.NONE);
+      var first = lost.commitment(session, "bbb", "k", WritePrecondition.NONE);
+      var second = lost.commitment(session, "bbb", "k", WritePrecondition.NONE);
+      var third = lost.commitment(session, "bbb", "k", WritePrecondition.NONE);
+      var old = lost.commitment(session, "bbb", "old", WritePrecondition.NONE);
 
       found.ask(BEGIN_REBUILD, new BeginRebuild(true));
       replay(found, changes(lost, 0), new Random(1));
@@ -632,11 +633,11 @@ class CatalogRebuildIT {
       lost.put(life.session(), "photos", "k");
       var began = Instant.now();
       var first = lost.ask(FIND_OBJECT, new FindObject("photos", "k", null)).segments().getFirst();
-      life.relay(first, new Layout(3, 1));
+      life.relay(first, new ErasureLayout(3, 1));
       var second = lost.ask(FIND_OBJECT, new FindObject("photos", "k", null)).segments().getFirst();
-      life.relay(second, new Layout(4, 1));
+      life.relay(second, new ErasureLayout(4, 1));
       assertThat(lost.sql("SELECT count(*) FROM segment WHERE relaid")).isEqualTo(2);
-      var stray = lost.commitment(life.session(), "photos", "k", Condition.NONE);
+      var stray = lost.commitment(life.session(), "photos", "k", WritePrecondition.NONE);
 
       found.ask(BEGIN_REBUILD, new BeginRebuild(true));
       replay(found, changes(lost, 0), new Random(1));
@@ -662,12 +663,12 @@ class CatalogRebuildIT {
       var life = new Life(lost, 1);
       lost.put(life.session(), "photos", "k");
       var first = lost.ask(FIND_OBJECT, new FindObject("photos", "k", null)).segments().getFirst();
-      life.relay(first, new Layout(3, 1));
+      life.relay(first, new ErasureLayout(3, 1));
       var began = Instant.now();
       lost.ask(
           DELETE_OBJECTS,
-          new DeleteObjects("photos", List.of(new DeleteKey("k", null, Condition.NONE))));
-      var stray = lost.commitment(life.session(), "photos", "k", Condition.NONE);
+          new DeleteObjects("photos", List.of(new DeleteKey("k", null, WritePrecondition.NONE))));
+      var stray = lost.commitment(life.session(), "photos", "k", WritePrecondition.NONE);
 
       found.ask(BEGIN_REBUILD, new BeginRebuild(true));
       replay(found, changes(lost, 0), new Random(1));
@@ -681,9 +682,10 @@ class CatalogRebuildIT {
     try (var house = new House()) {
       house.bucket("bbb");
       var session = house.session();
-      var segment = Life.packed(house.segment(session, 0, 0, 100, new Layout(2, 1)));
+      var segment = Life.packed(house.segment(session, 0, 0, 100, new ErasureLayout(2, 1)));
       house.ask(
-          COMMIT_OBJECT, House.commitment(session, "bbb", "k", Condition.NONE, List.of(segment)));
+          COMMIT_OBJECT,
+          House.commitment(session, "bbb", "k", WritePrecondition.NONE, List.of(segment)));
       var origin = segment.locations().getFirst().originId();
       var full = "packs/" + "a".repeat(16) + "-1";
       var other = "packs/" + "b".repeat(16) + "-1";
@@ -702,7 +704,7 @@ class CatalogRebuildIT {
     try (var house = new House(HELD)) {
       house.ask(SET_GUARD, new SetGuard("free", null, null));
       var asked = new AtomicInteger();
-      house.bus.answer(
+      house.bus.handle(
           JournalContract.REACH,
           _ -> {
             asked.incrementAndGet();
@@ -712,7 +714,7 @@ class CatalogRebuildIT {
       var session = house.session();
       house.put(session, "bbb", "k");
       int before = asked.get();
-      var again = house.commitment(session, "bbb", "k", new Condition(null, "*"));
+      var again = house.commitment(session, "bbb", "k", new WritePrecondition(null, "*"));
       assertThat(house.refusal(COMMIT_OBJECT, again).code())
           .isEqualTo(FailureCode.PRECONDITION_FAILED);
       assertThat(asked.get()).isEqualTo(before + 1);

@@ -1,58 +1,58 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogAbsenceContract.TRIM_SHARDS;
-import static io.kintsugi.contract.CatalogContract.CHANGE_BUCKET;
-import static io.kintsugi.contract.CatalogContract.COMMIT_OBJECT;
-import static io.kintsugi.contract.CatalogContract.FIND_OBJECT;
-import static io.kintsugi.contract.CatalogHealContract.CLAIM_HEALS;
-import static io.kintsugi.contract.CatalogHealContract.MOVE_SHARDS;
-import static io.kintsugi.contract.CatalogHealContract.REPORT_DAMAGE;
-import static io.kintsugi.contract.CatalogOriginContract.SAVE_ORIGIN_ROW;
-import static io.kintsugi.contract.CatalogRegistryContract.COUNT_USAGE;
-import static io.kintsugi.contract.CatalogRegistryContract.DROP_ORIGIN;
-import static io.kintsugi.contract.CatalogRegistryContract.GET_FORCED_HEALTH;
-import static io.kintsugi.contract.CatalogRegistryContract.LIST_DEFINITIONS;
-import static io.kintsugi.contract.CatalogRegistryContract.LIST_DRAINS;
-import static io.kintsugi.contract.CatalogRegistryContract.OPEN_DEPARTED;
-import static io.kintsugi.contract.CatalogRegistryContract.OPEN_MOVES;
-import static io.kintsugi.contract.CatalogRegistryContract.SAVE_DEFINITION;
-import static io.kintsugi.contract.CatalogRegistryContract.SAVE_DRAIN;
-import static io.kintsugi.contract.CatalogRegistryContract.SAVE_FORCED_HEALTH;
-import static io.kintsugi.contract.CatalogRelayContract.OPEN_RELAYS;
+import static io.kintsugi.contract.catalog.CatalogContract.CHANGE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogHealContract.CLAIM_HEALS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.MOVE_SHARDS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.REPORT_DAMAGE;
+import static io.kintsugi.contract.catalog.CatalogOriginContract.SAVE_ORIGIN_ROW;
+import static io.kintsugi.contract.catalog.CatalogOutageContract.TRIM_SHARDS;
+import static io.kintsugi.contract.catalog.CatalogRegistryContract.COUNT_USAGE;
+import static io.kintsugi.contract.catalog.CatalogRegistryContract.DROP_ORIGIN;
+import static io.kintsugi.contract.catalog.CatalogRegistryContract.GET_FORCED_HEALTH;
+import static io.kintsugi.contract.catalog.CatalogRegistryContract.LIST_DEFINITIONS;
+import static io.kintsugi.contract.catalog.CatalogRegistryContract.LIST_DRAINS;
+import static io.kintsugi.contract.catalog.CatalogRegistryContract.OPEN_DEPARTED;
+import static io.kintsugi.contract.catalog.CatalogRegistryContract.OPEN_MOVES;
+import static io.kintsugi.contract.catalog.CatalogRegistryContract.SAVE_DEFINITION;
+import static io.kintsugi.contract.catalog.CatalogRegistryContract.SAVE_DRAIN;
+import static io.kintsugi.contract.catalog.CatalogRegistryContract.SAVE_FORCED_HEALTH;
+import static io.kintsugi.contract.catalog.CatalogRestripeContract.OPEN_RELAYS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogAbsenceContract.Spot;
-import io.kintsugi.contract.CatalogAbsenceContract.Trim;
-import io.kintsugi.contract.CatalogAbsenceContract.TrimShards;
-import io.kintsugi.contract.CatalogContract.ChangeBucket;
-import io.kintsugi.contract.CatalogContract.FindObject;
-import io.kintsugi.contract.CatalogHealContract.ClaimHeals;
-import io.kintsugi.contract.CatalogHealContract.Damage;
-import io.kintsugi.contract.CatalogHealContract.HealTask;
-import io.kintsugi.contract.CatalogHealContract.Move;
-import io.kintsugi.contract.CatalogHealContract.MoveShards;
-import io.kintsugi.contract.CatalogHealContract.ReportDamage;
-import io.kintsugi.contract.CatalogJournalContract;
-import io.kintsugi.contract.CatalogJournalContract.ReadChanges;
-import io.kintsugi.contract.CatalogOriginContract.SaveOriginRow;
-import io.kintsugi.contract.CatalogRegistryContract.CountUsage;
-import io.kintsugi.contract.CatalogRegistryContract.DropOrigin;
-import io.kintsugi.contract.CatalogRegistryContract.ForcedWord;
-import io.kintsugi.contract.CatalogRegistryContract.GetForcedHealth;
-import io.kintsugi.contract.CatalogRegistryContract.ListDefinitions;
-import io.kintsugi.contract.CatalogRegistryContract.ListDrains;
-import io.kintsugi.contract.CatalogRegistryContract.OpenDeparted;
-import io.kintsugi.contract.CatalogRegistryContract.OpenMoves;
-import io.kintsugi.contract.CatalogRegistryContract.SaveDefinition;
-import io.kintsugi.contract.CatalogRegistryContract.SaveDrain;
-import io.kintsugi.contract.CatalogRelayContract.OpenRelays;
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Evidence;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Location;
-import io.kintsugi.contract.OriginDefinition;
-import io.kintsugi.contract.Segment;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogContract.ChangeBucket;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
+import io.kintsugi.contract.catalog.CatalogHealContract.Move;
+import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
+import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
+import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
+import io.kintsugi.contract.catalog.CatalogOutageContract.Spot;
+import io.kintsugi.contract.catalog.CatalogOutageContract.Trim;
+import io.kintsugi.contract.catalog.CatalogOutageContract.TrimShards;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.CountUsage;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DropOrigin;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.ForcedWord;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.GetForcedHealth;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDefinitions;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.OpenDeparted;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.OpenMoves;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.OpenRelays;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.core.FailureCode;
 import io.vertx.core.json.JsonObject;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -158,7 +158,7 @@ class CatalogRegistryIT {
     assertThat(task.cause()).isEqualTo("drain");
     assertThat(task.known()).isEmpty();
     var old = segment.locations().getFirst();
-    var copy = new Location(0, house.id(session), "o3", House.ORIGIN_INCARNATION, true);
+    var copy = new ShardLocation(0, house.id(session), "o3", House.ORIGIN_INCARNATION, true);
     house.ask(
         MOVE_SHARDS,
         new MoveShards(
@@ -226,7 +226,7 @@ class CatalogRegistryIT {
   @DisplayName("C6: what leaves relies neither on what leaves too, nor on what is damaged")
   void theOnlyGoodCopyThatStaysIsNeeded() {
     var segment = put("k");
-    var copy = new Location(0, house.id(session), "o3", House.ORIGIN_INCARNATION, true);
+    var copy = new ShardLocation(0, house.id(session), "o3", House.ORIGIN_INCARNATION, true);
     house.sql(
         "INSERT INTO location (write_id, shard_index, attempt_id, origin_id, origin_incarnation,"
             + " length, state) SELECT write_id, 0, '%s', 'o3', origin_incarnation, length, state"
@@ -241,7 +241,7 @@ class CatalogRegistryIT {
     assertThat(left()).containsExactly(1L, 1L);
     house.ask(SAVE_DRAIN, new SaveDrain("o3", null, null));
     var damage =
-        new Damage(segment.writeId(), 0, copy.attemptId(), "o3", Evidence.CORRUPT, false, "");
+        new Damage(segment.writeId(), 0, copy.attemptId(), "o3", ShardStatus.CORRUPT, false, "");
     house.ask(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
     assertThat(left()).containsExactly(1L);
     assertThat(house.refusal(DROP_ORIGIN, new DropOrigin("o0", false)).detail("segments"))
@@ -249,24 +249,25 @@ class CatalogRegistryIT {
   }
 
   private long drained(int copies) {
-    var question = new OpenMoves("drain", List.of("o0"), spots(3), 100, copies);
-    return house.ask(OPEN_MOVES, question).opened();
+    var request = new OpenMoves("drain", List.of("o0"), spots(3), 100, copies);
+    return house.ask(OPEN_MOVES, request).opened();
   }
 
   private Segment everywhere() {
     house.ask(CHANGE_BUCKET, new ChangeBucket("b-1", null, null, "Replicated", null, null));
-    var segment = house.segment(session, 0, 0, 9_000, new Layout(1, 2));
+    var segment = house.segment(session, 0, 0, 9_000, new ErasureLayout(1, 2));
     house.ask(
-        COMMIT_OBJECT, House.commitment(session, "b-1", "all", Condition.NONE, List.of(segment)));
+        COMMIT_OBJECT,
+        House.commitment(session, "b-1", "all", WritePrecondition.NONE, List.of(segment)));
     return segment;
   }
 
-  private List<String> giveUp(HealTask task, Location gone, Location kept, int copies) {
+  private List<String> giveUp(HealTask task, ShardLocation gone, ShardLocation kept, int copies) {
     var trim = new Trim(gone.index(), gone.attemptId(), kept.attemptId(), copies);
-    var question =
+    var request =
         new TrimShards(
             session, task.taskId(), task.attempt(), task.segment().writeId(), List.of(trim));
-    return house.ask(TRIM_SHARDS, question).attemptIds();
+    return house.ask(TRIM_SHARDS, request).attemptIds();
   }
 
   @Test
@@ -293,7 +294,13 @@ class CatalogRegistryIT {
     assertThat(left.movedSegments()).isEqualTo(1);
     var damage =
         new Damage(
-            task.segment().writeId(), 1, all.get(1).attemptId(), "o1", Evidence.CORRUPT, false, "");
+            task.segment().writeId(),
+            1,
+            all.get(1).attemptId(),
+            "o1",
+            ShardStatus.CORRUPT,
+            false,
+            "");
     house.ask(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
     assertThat(house.sql("SELECT redundancy FROM heal_task WHERE task_id = " + task.taskId()))
         .as("one sound copy is left")
@@ -304,10 +311,10 @@ class CatalogRegistryIT {
   @DisplayName("C6: what is to be everywhere is not evened out")
   void aCopyOnEveryOriginIsNotEvenedOut() {
     everywhere();
-    var question = new OpenMoves("rebalance", List.of("o0"), spots(4), 100);
-    assertThat(house.ask(OPEN_MOVES, question).opened()).isZero();
+    var request = new OpenMoves("rebalance", List.of("o0"), spots(4), 100);
+    assertThat(house.ask(OPEN_MOVES, request).opened()).isZero();
     put("k");
-    assertThat(house.ask(OPEN_MOVES, question).opened()).isEqualTo(1);
+    assertThat(house.ask(OPEN_MOVES, request).opened()).isEqualTo(1);
   }
 
   private long relays(List<Spot> spots) {
@@ -367,7 +374,7 @@ class CatalogRegistryIT {
     var segment = put("k");
     var at = segment.locations().get(1);
     var damage =
-        new Damage(segment.writeId(), 1, at.attemptId(), "o1", Evidence.CORRUPT, false, "rot");
+        new Damage(segment.writeId(), 1, at.attemptId(), "o1", ShardStatus.CORRUPT, false, "rot");
     house.ask(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
     assertThat(house.refusal(SAVE_ORIGIN_ROW, replaced("o2")).detail("segments")).isEqualTo("1");
     assertThat(house.ask(SAVE_ORIGIN_ROW, replaced("o1")).state()).isEqualTo("new");

@@ -1,59 +1,59 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogContract.CLOSE_SESSION;
-import static io.kintsugi.contract.CatalogContract.COMMIT_OBJECT;
-import static io.kintsugi.contract.CatalogContract.FIND_OBJECT;
-import static io.kintsugi.contract.CatalogContract.RENEW_SESSION;
-import static io.kintsugi.contract.CatalogHealContract.REPORT_DAMAGE;
-import static io.kintsugi.contract.CatalogOriginContract.GET_CLUSTER;
-import static io.kintsugi.contract.CatalogOriginContract.LIST_ORIGIN_ROWS;
-import static io.kintsugi.contract.CatalogOriginContract.SAVE_ORIGIN_ROW;
-import static io.kintsugi.contract.CatalogPolicyContract.LIST_POLICY_ROWS;
-import static io.kintsugi.contract.CatalogPolicyContract.SAVE_POLICY_ROW;
-import static io.kintsugi.contract.CatalogScanContract.CREATE_SCAN;
-import static io.kintsugi.contract.CatalogScanContract.FIND_SCAN;
-import static io.kintsugi.contract.CatalogScanContract.LIST_EXTENTS;
-import static io.kintsugi.contract.CatalogScanContract.LIST_ISSUES;
-import static io.kintsugi.contract.CatalogScanContract.LIST_SCANS;
-import static io.kintsugi.contract.CatalogScanContract.LIST_SHARDS;
-import static io.kintsugi.contract.CatalogScanContract.NOTE_UNREFERENCED;
-import static io.kintsugi.contract.CatalogScanContract.NOTE_VERIFIED;
-import static io.kintsugi.contract.CatalogScanContract.SAVE_SCAN;
+import static io.kintsugi.contract.catalog.CatalogContract.CLOSE_SESSION;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.RENEW_SESSION;
+import static io.kintsugi.contract.catalog.CatalogHealContract.REPORT_DAMAGE;
+import static io.kintsugi.contract.catalog.CatalogOriginContract.GET_CLUSTER;
+import static io.kintsugi.contract.catalog.CatalogOriginContract.LIST_ORIGIN_ROWS;
+import static io.kintsugi.contract.catalog.CatalogOriginContract.SAVE_ORIGIN_ROW;
+import static io.kintsugi.contract.catalog.CatalogPolicyContract.LIST_POLICY_ROWS;
+import static io.kintsugi.contract.catalog.CatalogPolicyContract.SAVE_POLICY_ROW;
+import static io.kintsugi.contract.catalog.CatalogScanContract.CREATE_SCAN;
+import static io.kintsugi.contract.catalog.CatalogScanContract.FIND_SCAN;
+import static io.kintsugi.contract.catalog.CatalogScanContract.LIST_EXTENTS;
+import static io.kintsugi.contract.catalog.CatalogScanContract.LIST_ISSUES;
+import static io.kintsugi.contract.catalog.CatalogScanContract.LIST_SCANS;
+import static io.kintsugi.contract.catalog.CatalogScanContract.LIST_SHARDS;
+import static io.kintsugi.contract.catalog.CatalogScanContract.NOTE_UNREFERENCED;
+import static io.kintsugi.contract.catalog.CatalogScanContract.NOTE_VERIFIED;
+import static io.kintsugi.contract.catalog.CatalogScanContract.SAVE_SCAN;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogContract.BucketStanding;
-import io.kintsugi.contract.CatalogContract.CloseSession;
-import io.kintsugi.contract.CatalogContract.FindObject;
-import io.kintsugi.contract.CatalogContract.RenewSession;
-import io.kintsugi.contract.CatalogHealContract.Damage;
-import io.kintsugi.contract.CatalogHealContract.ReportDamage;
-import io.kintsugi.contract.CatalogOriginContract.GetCluster;
-import io.kintsugi.contract.CatalogOriginContract.ListOriginRows;
-import io.kintsugi.contract.CatalogOriginContract.SaveOriginRow;
-import io.kintsugi.contract.CatalogPolicyContract.ListPolicyRows;
-import io.kintsugi.contract.CatalogPolicyContract.SavePolicyRow;
-import io.kintsugi.contract.CatalogScanContract.CreateScan;
-import io.kintsugi.contract.CatalogScanContract.FindScan;
-import io.kintsugi.contract.CatalogScanContract.Issue;
-import io.kintsugi.contract.CatalogScanContract.ListExtents;
-import io.kintsugi.contract.CatalogScanContract.ListIssues;
-import io.kintsugi.contract.CatalogScanContract.ListScans;
-import io.kintsugi.contract.CatalogScanContract.ListShards;
-import io.kintsugi.contract.CatalogScanContract.NoteUnreferenced;
-import io.kintsugi.contract.CatalogScanContract.NoteVerified;
-import io.kintsugi.contract.CatalogScanContract.SaveScan;
-import io.kintsugi.contract.CatalogScanContract.ScanRow;
-import io.kintsugi.contract.CatalogScanContract.SegmentRow;
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Evidence;
-import io.kintsugi.contract.IssueType;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Priority;
-import io.kintsugi.contract.Segment;
-import io.kintsugi.contract.Severity;
-import io.kintsugi.format.Names;
+import io.kintsugi.contract.catalog.CatalogContract.BucketStanding;
+import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
+import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
+import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.ListPolicyRows;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
+import io.kintsugi.contract.catalog.CatalogScanContract.CreateScan;
+import io.kintsugi.contract.catalog.CatalogScanContract.FindScan;
+import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListExtents;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListIssues;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListScans;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
+import io.kintsugi.contract.catalog.CatalogScanContract.NoteUnreferenced;
+import io.kintsugi.contract.catalog.CatalogScanContract.NoteVerified;
+import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
+import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
+import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.IssueType;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.Severity;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.kernel.FailureCode;
 import io.vertx.core.json.JsonObject;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -169,7 +169,8 @@ class CatalogScanIT {
         var page = house.ask(LIST_SHARDS, new ListShards(leaf, after, 7));
         page.segments()
             .forEach(row ->
-                assertThat(Names.leaf(WriteId.parse(row.segment().writeId()))).isEqualTo(leaf));
+                assertThat(StoragePaths.leaf(WriteId.parse(row.segment().writeId())))
+                    .isEqualTo(leaf));
         seen.addAll(page.segments());
         after = page.nextAfter();
       } while (after != null);
@@ -190,17 +191,17 @@ class CatalogScanIT {
     house.put(session, "orphans", "k");
     var dead = segmentOf("orphans", "k");
     house.put(session, "orphans", "k");
-    var leaf = Names.leaf(WriteId.parse(dead.writeId()));
+    var leaf = StoragePaths.leaf(WriteId.parse(dead.writeId()));
     var referenced = name(dead.writeId(), 0, dead.locations().getFirst().attemptId());
     var stray = name(dead.writeId(), 0, house.id(session));
     var unknown = name(dead.writeId(), 0, "ffffffffffffffff0000000000000001");
-    var question =
+    var request =
         new NoteUnreferenced("o0", leaf, List.of(referenced, stray, unknown, "lost+found"));
-    assertThat(house.ask(NOTE_UNREFERENCED, question).names()).isEmpty();
+    assertThat(house.ask(NOTE_UNREFERENCED, request).names()).isEmpty();
     house.sql("UPDATE unreferenced SET first_seen = now() - interval '2 hours'");
-    assertThat(house.ask(NOTE_UNREFERENCED, question).names()).as("session open").isEmpty();
+    assertThat(house.ask(NOTE_UNREFERENCED, request).names()).as("session open").isEmpty();
     house.ask(RENEW_SESSION, new RenewSession(session, 1_000_000));
-    assertThat(house.ask(NOTE_UNREFERENCED, question).names()).containsExactly(stray);
+    assertThat(house.ask(NOTE_UNREFERENCED, request).names()).containsExactly(stray);
 
     var other = house.session();
     var young = name(dead.writeId(), 1, house.id(other));
@@ -217,24 +218,24 @@ class CatalogScanIT {
   }
 
   private static String name(String writeId, int index, String attemptId) {
-    return Names.shard(WriteId.parse(writeId), index, WriteId.parse(attemptId));
+    return StoragePaths.shard(WriteId.parse(writeId), index, WriteId.parse(attemptId));
   }
 
   @Test
   void anExpiredSessionCommitsNothingAndItsStrayNamesAreOrphans() {
     house.bucket("expired");
-    var commitment = house.commitment(session, "expired", "k", Condition.NONE);
+    var commitment = house.commitment(session, "expired", "k", WritePrecondition.NONE);
     house.sql("UPDATE write_session SET lease_until = now() - interval '1 s'");
     assertThat(house.refusal(COMMIT_OBJECT, commitment).detail("what")).isEqualTo("session");
     assertThat(house.refusal(RENEW_SESSION, new RenewSession(session, 0)).code())
         .isEqualTo(FailureCode.CONFLICT);
     var segment = commitment.segments().getFirst();
     var stray = name(segment.writeId(), 0, segment.locations().getFirst().attemptId());
-    var leaf = Names.leaf(WriteId.parse(segment.writeId()));
-    var question = new NoteUnreferenced("o0", leaf, List.of(stray));
-    house.ask(NOTE_UNREFERENCED, question);
+    var leaf = StoragePaths.leaf(WriteId.parse(segment.writeId()));
+    var request = new NoteUnreferenced("o0", leaf, List.of(stray));
+    house.ask(NOTE_UNREFERENCED, request);
     house.sql("UPDATE unreferenced SET first_seen = now() - interval '2 hours'");
-    assertThat(house.ask(NOTE_UNREFERENCED, question).names()).containsExactly(stray);
+    assertThat(house.ask(NOTE_UNREFERENCED, request).names()).containsExactly(stray);
   }
 
   @Test
@@ -254,9 +255,10 @@ class CatalogScanIT {
     house.away.clear();
     assertThat(standing("safe").unreachableOrigins()).isEmpty();
 
-    var missing = House.missing(house.segment(session, 0, 0, 100, new Layout(2, 1)), 0);
+    var missing = House.missing(house.segment(session, 0, 0, 100, new ErasureLayout(2, 1)), 0);
     house.ask(
-        COMMIT_OBJECT, House.commitment(session, "safe", "k4", Condition.NONE, List.of(missing)));
+        COMMIT_OBJECT,
+        House.commitment(session, "safe", "k4", WritePrecondition.NONE, List.of(missing)));
     report(segmentOf("safe", "k0"), 1);
     report(segmentOf("safe", "k1"), 1);
     report(segmentOf("safe", "k1"), 2);
@@ -304,7 +306,7 @@ class CatalogScanIT {
             index,
             location.attemptId(),
             location.originId(),
-            Evidence.CORRUPT,
+            ShardStatus.CORRUPT,
             false,
             "bad");
     house.ask(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
@@ -322,7 +324,7 @@ class CatalogScanIT {
     readyOrigins(3);
     house.bucket("age");
     house.put(session, "age", "k");
-    var leaf = Names.leaf(WriteId.parse(segmentOf("age", "k").writeId()));
+    var leaf = StoragePaths.leaf(WriteId.parse(segmentOf("age", "k").writeId()));
     var at = Instant.now().plusSeconds(60).truncatedTo(ChronoUnit.MILLIS);
     house.ask(NOTE_VERIFIED, new NoteVerified(leaf, List.of("o0"), "deep", at));
     house.ask(NOTE_VERIFIED, new NoteVerified(leaf, List.of("o1"), "deep", at.plusSeconds(5)));

@@ -2,9 +2,11 @@ package io.kintsugi.catalog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogHealContract;
-import io.kintsugi.contract.CatalogHealContract.GetQueue;
-import io.kintsugi.contract.CatalogHealContract.Queue;
+import io.kintsugi.catalog.heal.HealClaimRepository;
+import io.kintsugi.catalog.scan.PartitionScanRepository;
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogHealContract.GetQueue;
+import io.kintsugi.contract.catalog.CatalogHealContract.Queue;
 import io.vertx.core.Future;
 import java.sql.SQLException;
 import java.util.ArrayList;
@@ -23,8 +25,8 @@ class CatalogSizeIT {
         house.put(session, "aaa", "k" + i);
       }
       var plans = new Plans(house);
-      long all = plans.rowsTouched(Extents.TOTALS, "bigint", "1000");
-      long few = plans.rowsTouched(Extents.TOTALS, "bigint", "5");
+      long all = plans.rowsTouched(PartitionScanRepository.TOTALS, "bigint", "1000");
+      long few = plans.rowsTouched(PartitionScanRepository.TOTALS, "bigint", "5");
       assertThat(all - few).as("objects and segments left uncounted").isGreaterThanOrEqualTo(90);
     }
   }
@@ -40,9 +42,11 @@ class CatalogSizeIT {
       var plans = new Plans(house);
       long claimed =
           plans.rowsTouchedInOrder(
-              HealClaims.CLAIM, "text, float8, bool, bigint, bigint[]", "'a', 1, false, 4, '{}'");
+              HealClaimRepository.CLAIM,
+              "text, float8, bool, bigint, bigint[]",
+              "'a', 1, false, 4, '{}'");
       assertThat(claimed).as("rows read for a claim").isLessThan(50);
-      long closed = plans.rowsTouchedInOrder(HealClaims.GIVE_BACK, "text[]", "'{a}'");
+      long closed = plans.rowsTouchedInOrder(HealClaimRepository.GIVE_BACK, "text[]", "'{a}'");
       assertThat(closed).as("rows read when a write session ends").isLessThan(50);
     }
   }
@@ -57,7 +61,7 @@ class CatalogSizeIT {
       held.execute("LOCK heal_task");
       var counts = new ArrayList<Future<Queue>>();
       for (int i = 0; i < 10; i++) {
-        counts.add(house.bus.ask(CatalogHealContract.GET_QUEUE, new GetQueue()));
+        counts.add(house.bus.request(CatalogHealContract.GET_QUEUE, new GetQueue()));
       }
       assertThat(house.bucket("meanwhile").name()).isEqualTo("meanwhile");
       connection.rollback();

@@ -2,30 +2,30 @@ package io.kintsugi.catalog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogContract;
-import io.kintsugi.contract.CatalogContract.CreateBucket;
-import io.kintsugi.contract.CatalogRegistryContract;
-import io.kintsugi.contract.CatalogRegistryContract.DropOrigin;
-import io.kintsugi.contract.CatalogTreeCareContract;
-import io.kintsugi.contract.CatalogTreeCareContract.ListRotten;
-import io.kintsugi.contract.CatalogTreeCareContract.LoadVerifications;
-import io.kintsugi.contract.CatalogTreeCareContract.SaveVerification;
-import io.kintsugi.contract.CatalogTreeContract;
-import io.kintsugi.contract.CatalogTreeContract.DropTree;
-import io.kintsugi.contract.CatalogTreeContract.FileName;
-import io.kintsugi.contract.CatalogTreeContract.FileRoot;
-import io.kintsugi.contract.CatalogTreeContract.FindFileRecords;
-import io.kintsugi.contract.CatalogTreeContract.GetFileRoot;
-import io.kintsugi.contract.CatalogTreeContract.LoadTrees;
-import io.kintsugi.contract.CatalogTreeContract.SaveFileRecord;
-import io.kintsugi.contract.FilesContract.FileStamp;
-import io.kintsugi.contract.TreeCareContract.SourceVerified;
-import io.kintsugi.contract.TreeCareContract.Verification;
 import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.TreeMaintenanceContract.SourceVerified;
+import io.kintsugi.contract.TreeMaintenanceContract.Verification;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
+import io.kintsugi.contract.catalog.CatalogRegistryContract;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DropOrigin;
+import io.kintsugi.contract.catalog.CatalogTreeContract;
+import io.kintsugi.contract.catalog.CatalogTreeContract.DropTree;
+import io.kintsugi.contract.catalog.CatalogTreeContract.FileName;
+import io.kintsugi.contract.catalog.CatalogTreeContract.FileRoot;
+import io.kintsugi.contract.catalog.CatalogTreeContract.FindFileRecords;
+import io.kintsugi.contract.catalog.CatalogTreeContract.GetFileRoot;
+import io.kintsugi.contract.catalog.CatalogTreeContract.LoadTrees;
+import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
+import io.kintsugi.contract.catalog.CatalogTreeVerificationContract;
+import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.ListRotten;
+import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.LoadVerifications;
+import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.SaveVerification;
+import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -47,8 +47,8 @@ class CatalogTreeIT {
   }
 
   private <Q extends Record, A extends Record> void assertFails(
-      FailureCode code, Call<Q, A> call, Q question) {
-    assertThat(house.refusal(call, question).code()).isEqualTo(code);
+      FailureCode code, RpcMethod<Q, A> call, Q request) {
+    assertThat(house.refusal(call, request).code()).isEqualTo(code);
   }
 
   private static PutTree wish(String conflicts, Long ifVersion) {
@@ -59,8 +59,8 @@ class CatalogTreeIT {
     return new PutTree("b-1", List.of(new Source("nas", "a", 1)), conflicts, null);
   }
 
-  private Tree save(PutTree wish) {
-    return house.ask(CatalogTreeContract.SAVE_TREE, wish);
+  private Tree save(PutTree request) {
+    return house.ask(CatalogTreeContract.SAVE_TREE, request);
   }
 
   @Test
@@ -145,23 +145,27 @@ class CatalogTreeIT {
     var so = new SourceVerified("nas", "a", "k", false, 7, 70, 60, 1, 1, "does not answer");
     var open = new Verification("b-1", AT, null, List.of(so));
     house.ask(
-        CatalogTreeCareContract.SAVE_VERIFICATION, new SaveVerification("node-1", 60_000, open));
+        CatalogTreeVerificationContract.SAVE_VERIFICATION,
+        new SaveVerification("node-1", 60_000, open));
     assertFails(
         FailureCode.CONFLICT,
-        CatalogTreeCareContract.SAVE_VERIFICATION,
+        CatalogTreeVerificationContract.SAVE_VERIFICATION,
         new SaveVerification("node-2", 60_000, open));
     assertThat(verifications()).containsExactly(open);
     var ended = new Verification("b-1", AT, AT.plusSeconds(5), List.of(so));
-    house.ask(CatalogTreeCareContract.SAVE_VERIFICATION, new SaveVerification("node-1", 0, ended));
+    house.ask(
+        CatalogTreeVerificationContract.SAVE_VERIFICATION,
+        new SaveVerification("node-1", 0, ended));
     assertThat(verifications()).containsExactly(ended);
     house.ask(
-        CatalogTreeCareContract.SAVE_VERIFICATION, new SaveVerification("node-2", 60_000, open));
+        CatalogTreeVerificationContract.SAVE_VERIFICATION,
+        new SaveVerification("node-2", 60_000, open));
     assertThat(verifications()).containsExactly(open);
   }
 
   private List<Verification> verifications() {
     return house
-        .ask(CatalogTreeCareContract.LOAD_VERIFICATIONS, new LoadVerifications())
+        .ask(CatalogTreeVerificationContract.LOAD_VERIFICATIONS, new LoadVerifications())
         .verifications();
   }
 
@@ -179,12 +183,15 @@ class CatalogTreeIT {
     assertThat(rotten(null, null, 9)).containsExactly("c");
     var later = new FileStamp(5, AT.plusSeconds(9), "t-2");
     var expected =
-        house.ask(CatalogTreeCareContract.EXPECT_FILE, new SaveFileRecord("nas", "c", later, ONE));
+        house.ask(
+            CatalogTreeVerificationContract.EXPECT_FILE,
+            new SaveFileRecord("nas", "c", later, ONE));
     assertThat(expected.stamp()).isEqualTo(later);
     assertThat(expected.verified()).isEqualTo(Instant.EPOCH);
     assertThat(rotten(null, null, 9)).isEmpty();
     assertThat(save("c", later, OTHER).rotSha256()).as("not what was expected").isEqualTo(OTHER);
-    house.ask(CatalogTreeCareContract.EXPECT_FILE, new SaveFileRecord("nas", "c", later, OTHER));
+    house.ask(
+        CatalogTreeVerificationContract.EXPECT_FILE, new SaveFileRecord("nas", "c", later, OTHER));
     assertThat(rotten(null, null, 9)).as("what was read counts more").containsExactly("c");
   }
 
@@ -195,7 +202,7 @@ class CatalogTreeIT {
 
   private List<String> rotten(@Nullable String originId, @Nullable String path, int max) {
     return house
-        .ask(CatalogTreeCareContract.LIST_ROTTEN, new ListRotten(originId, path, max))
+        .ask(CatalogTreeVerificationContract.LIST_ROTTEN, new ListRotten(originId, path, max))
         .records()
         .stream()
         .map(CatalogTreeContract.FileRecord::path)

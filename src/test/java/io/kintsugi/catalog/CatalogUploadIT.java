@@ -1,41 +1,43 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogContract.COMMIT_OBJECT;
-import static io.kintsugi.contract.CatalogContract.DELETE_BUCKET;
-import static io.kintsugi.contract.CatalogContract.DELETE_OBJECTS;
-import static io.kintsugi.contract.CatalogContract.FIND_OBJECT;
-import static io.kintsugi.contract.CatalogContract.HEAD_OBJECT;
-import static io.kintsugi.contract.UploadContract.ABORT_UPLOAD;
-import static io.kintsugi.contract.UploadContract.COMMIT_PART;
-import static io.kintsugi.contract.UploadContract.COMPLETE_UPLOAD;
-import static io.kintsugi.contract.UploadContract.CREATE_UPLOAD;
-import static io.kintsugi.contract.UploadContract.FIND_UPLOAD;
-import static io.kintsugi.contract.UploadContract.LIST_PARTS;
-import static io.kintsugi.contract.UploadContract.LIST_UPLOADS;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
+import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.HEAD_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogMultipartContract.ABORT_UPLOAD;
+import static io.kintsugi.contract.catalog.CatalogMultipartContract.COMMIT_PART;
+import static io.kintsugi.contract.catalog.CatalogMultipartContract.COMPLETE_UPLOAD;
+import static io.kintsugi.contract.catalog.CatalogMultipartContract.CREATE_UPLOAD;
+import static io.kintsugi.contract.catalog.CatalogMultipartContract.FIND_UPLOAD;
+import static io.kintsugi.contract.catalog.CatalogMultipartContract.LIST_PARTS;
+import static io.kintsugi.contract.catalog.CatalogMultipartContract.LIST_UPLOADS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogContract;
-import io.kintsugi.contract.CatalogContract.DeleteBucket;
-import io.kintsugi.contract.CatalogContract.DeleteKey;
-import io.kintsugi.contract.CatalogContract.DeleteObjects;
-import io.kintsugi.contract.CatalogContract.FindObject;
-import io.kintsugi.contract.CatalogContract.HeadObject;
-import io.kintsugi.contract.CatalogContract.RenewSession;
-import io.kintsugi.contract.CatalogContract.Wanted;
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Segment;
-import io.kintsugi.contract.UploadContract.AbortUpload;
-import io.kintsugi.contract.UploadContract.CommitPart;
-import io.kintsugi.contract.UploadContract.CompleteUpload;
-import io.kintsugi.contract.UploadContract.CreateUpload;
-import io.kintsugi.contract.UploadContract.FindUpload;
-import io.kintsugi.contract.UploadContract.ListParts;
-import io.kintsugi.contract.UploadContract.ListUploads;
-import io.kintsugi.contract.UploadContract.Part;
-import io.kintsugi.contract.UploadContract.PartRef;
-import io.kintsugi.contract.UploadContract.Upload;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.catalog.object.MultipartCompleter;
+import io.kintsugi.catalog.recovery.ChangeReplayer;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
+import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
+import io.kintsugi.contract.catalog.CatalogContract.Wanted;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CompleteUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.FindUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.ListParts;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.Part;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureCode;
 import io.vertx.core.Future;
 import java.sql.SQLException;
 import java.util.ArrayList;
@@ -75,7 +77,7 @@ class CatalogUploadIT {
 
   /// A part of two segments.
   private static CommitPart part(Upload upload, int number, long sizeBytes, String etag) {
-    var layout = new Layout(2, 1);
+    var layout = new ErasureLayout(2, 1);
     long half = sizeBytes / 2;
     var segments =
         List.of(
@@ -94,7 +96,7 @@ class CatalogUploadIT {
 
   private static CompleteUpload complete(Upload upload, PartRef... parts) {
     return new CompleteUpload(
-        upload.bucket(), upload.key(), upload.uploadId(), List.of(parts), Condition.NONE);
+        upload.bucket(), upload.key(), upload.uploadId(), List.of(parts), WritePrecondition.NONE);
   }
 
   @Test
@@ -107,9 +109,9 @@ class CatalogUploadIT {
     house.ask(COMMIT_PART, second);
     house.ask(COMMIT_PART, first);
     house.ask(COMMIT_PART, part(upload, 9, 10, MD5_B));
-    var question =
+    var request =
         complete(upload, new PartRef(1, MD5_A.toUpperCase(Locale.ROOT)), new PartRef(7, MD5_B));
-    var committed = house.ask(COMPLETE_UPLOAD, question);
+    var committed = house.ask(COMPLETE_UPLOAD, request);
     // (printf of both MD5s) | xxd -r -p | md5sum
     assertThat(committed.info().etag()).isEqualTo("96e024ba2074fe77e8e965ba43a704be-2");
     assertThat(committed.versionId()).isEqualTo(first.segments().getFirst().writeId());
@@ -131,7 +133,7 @@ class CatalogUploadIT {
     assertThat(house.ask(HEAD_OBJECT, new HeadObject("complete", "k", null)).partSizes())
         .containsExactly(MIB_5, 10L);
 
-    assertThat(house.ask(COMPLETE_UPLOAD, question)).isEqualTo(committed);
+    assertThat(house.ask(COMPLETE_UPLOAD, request)).isEqualTo(committed);
     assertThat(house.refusal(COMPLETE_UPLOAD, complete(upload, new PartRef(1, MD5_A))).code())
         .isEqualTo(FailureCode.NOT_FOUND);
     assertThat(house.refusal(COMMIT_PART, part(upload, 2, 10, MD5_B)).detail("what"))
@@ -185,8 +187,8 @@ class CatalogUploadIT {
     house.ask(COMPLETE_UPLOAD, complete(upload, new PartRef(2, MD5_B)));
   }
 
-  private static String why(CompleteUpload question) {
-    var failure = house.refusal(COMPLETE_UPLOAD, question);
+  private static String why(CompleteUpload request) {
+    var failure = house.refusal(COMPLETE_UPLOAD, request);
     assertThat(failure.code()).isEqualTo(FailureCode.INVALID_REQUEST);
     return String.valueOf(failure.detail("what"));
   }
@@ -228,7 +230,7 @@ class CatalogUploadIT {
       connection.setAutoCommit(false);
       held.execute("SELECT 1 FROM part WHERE upload_id = '" + upload.uploadId() + "' FOR UPDATE");
       for (int size = 30; size < 33; size++) {
-        writes.add(house.bus.ask(COMMIT_PART, part(upload, 1, size, MD5_B)));
+        writes.add(house.bus.request(COMMIT_PART, part(upload, 1, size, MD5_B)));
       }
       house.awaitWaiting(writes.size());
       connection.rollback();
@@ -249,7 +251,7 @@ class CatalogUploadIT {
         ? Future.succeededFuture()
         : house
             .bus
-            .ask(COMMIT_PART, part(upload, number, 20, MD5_A))
+            .request(COMMIT_PART, part(upload, number, 20, MD5_A))
             .compose(_ -> stream(upload, number, parts, enough));
   }
 
@@ -281,14 +283,16 @@ class CatalogUploadIT {
     var parts = "array_fill(gen_random_uuid(), ARRAY[100])";
     var adopted =
         plans.rowsTouched(
-            Completions.ADOPT,
+            MultipartCompleter.ADOPT,
             "uuid, uuid[], int[], bigint[]",
             "gen_random_uuid(), "
                 + parts
                 + ", array_fill(0, ARRAY[100]), array_fill(0::bigint, ARRAY[100])");
     var buried =
         plans.rowsTouched(
-            "WITH died AS (SELECT unnest($1) AS id, now() AS at)" + Replay.BURY, "uuid[]", parts);
+            "WITH died AS (SELECT unnest($1) AS id, now() AS at)" + ChangeReplayer.BURY,
+            "uuid[]",
+            parts);
     assertThat(adopted).isLessThan(2_000);
     assertThat(buried).isLessThan(2_000);
   }
@@ -318,7 +322,8 @@ class CatalogUploadIT {
     house.ask(DELETE_BUCKET, new DeleteBucket("abort"));
     assertThat(
             house
-                .refusal(COMMIT_OBJECT, house.commitment(session, "abort", "k", Condition.NONE))
+                .refusal(
+                    COMMIT_OBJECT, house.commitment(session, "abort", "k", WritePrecondition.NONE))
                 .detail("what"))
         .isEqualTo("bucket");
   }
@@ -338,7 +343,7 @@ class CatalogUploadIT {
 
     house.ask(
         DELETE_OBJECTS,
-        new DeleteObjects("left", List.of(new DeleteKey("a", null, Condition.NONE))));
+        new DeleteObjects("left", List.of(new DeleteKey("a", null, WritePrecondition.NONE))));
     house.ask(DELETE_BUCKET, new DeleteBucket("left"));
     assertThat(house.refusal(COMMIT_PART, part(upload, 2, 10, MD5_B)).detail("what"))
         .isEqualTo("upload");

@@ -1,39 +1,39 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogContract.CHANGE_BUCKET;
-import static io.kintsugi.contract.CatalogContract.COMMIT_OBJECT;
-import static io.kintsugi.contract.CatalogContract.DELETE_BUCKET;
-import static io.kintsugi.contract.CatalogContract.DELETE_OBJECTS;
-import static io.kintsugi.contract.CatalogContract.FIND_OBJECT;
-import static io.kintsugi.contract.CatalogContract.HEAD_OBJECT;
-import static io.kintsugi.contract.CatalogContract.LIST_OBJECTS;
-import static io.kintsugi.contract.CatalogContract.LIST_VERSIONS;
-import static io.kintsugi.contract.CatalogHealContract.OPEN_REQUEST;
-import static io.kintsugi.contract.CatalogScanContract.LIST_EXTENTS;
-import static io.kintsugi.contract.CatalogScanContract.LIST_SHARDS;
+import static io.kintsugi.contract.catalog.CatalogContract.CHANGE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
+import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.HEAD_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.LIST_OBJECTS;
+import static io.kintsugi.contract.catalog.CatalogContract.LIST_VERSIONS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.OPEN_REQUEST;
+import static io.kintsugi.contract.catalog.CatalogScanContract.LIST_EXTENTS;
+import static io.kintsugi.contract.catalog.CatalogScanContract.LIST_SHARDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogContract.ChangeBucket;
-import io.kintsugi.contract.CatalogContract.Committed;
-import io.kintsugi.contract.CatalogContract.DeleteBucket;
-import io.kintsugi.contract.CatalogContract.DeleteKey;
-import io.kintsugi.contract.CatalogContract.DeleteObjects;
-import io.kintsugi.contract.CatalogContract.DeletedKey;
-import io.kintsugi.contract.CatalogContract.FindObject;
-import io.kintsugi.contract.CatalogContract.HeadObject;
-import io.kintsugi.contract.CatalogContract.ListObjects;
-import io.kintsugi.contract.CatalogContract.ListVersions;
-import io.kintsugi.contract.CatalogContract.ListedObject;
-import io.kintsugi.contract.CatalogContract.ListedVersion;
-import io.kintsugi.contract.CatalogHealContract.OpenRequest;
-import io.kintsugi.contract.CatalogScanContract.ListExtents;
-import io.kintsugi.contract.CatalogScanContract.ListShards;
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Priority;
-import io.kintsugi.format.Names;
+import io.kintsugi.contract.catalog.CatalogContract.ChangeBucket;
+import io.kintsugi.contract.catalog.CatalogContract.Committed;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
+import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
+import io.kintsugi.contract.catalog.CatalogContract.ListVersions;
+import io.kintsugi.contract.catalog.CatalogContract.ListedObject;
+import io.kintsugi.contract.catalog.CatalogContract.ListedVersion;
+import io.kintsugi.contract.catalog.CatalogHealContract.OpenRequest;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListExtents;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.List;
@@ -69,15 +69,15 @@ class CatalogVersionsIT {
   }
 
   private static DeletedKey delete(String bucket, String key, @Nullable String version) {
-    var wish = new DeleteKey(key, version, Condition.NONE);
-    return house.ask(DELETE_OBJECTS, new DeleteObjects(bucket, List.of(wish))).keys().getFirst();
+    var request = new DeleteKey(key, version, WritePrecondition.NONE);
+    return house.ask(DELETE_OBJECTS, new DeleteObjects(bucket, List.of(request))).keys().getFirst();
   }
 
   private static String current(String bucket, String key) {
     return house.ask(FIND_OBJECT, new FindObject(bucket, key, null)).versionId();
   }
 
-  private static Failure refusal(String bucket, String key, @Nullable String version) {
+  private static KintsugiException refusal(String bucket, String key, @Nullable String version) {
     return house.refusal(FIND_OBJECT, new FindObject(bucket, key, version));
   }
 
@@ -160,17 +160,17 @@ class CatalogVersionsIT {
     bucket("conditions", "Enabled");
     var first = house.put(session, "conditions", "k");
     house.put(session, "conditions", "k");
-    var onOld = new Condition(first.info().etag(), null);
+    var onOld = new WritePrecondition(first.info().etag(), null);
     assertThat(
             house
                 .refusal(COMMIT_OBJECT, house.commitment(session, "conditions", "k", onOld))
                 .code())
         .isEqualTo(FailureCode.PRECONDITION_FAILED);
-    var wish = new DeleteObjects("conditions", List.of(new DeleteKey("k", null, onOld)));
-    assertThat(house.ask(DELETE_OBJECTS, wish).keys().getFirst().failedCode())
+    var request = new DeleteObjects("conditions", List.of(new DeleteKey("k", null, onOld)));
+    assertThat(house.ask(DELETE_OBJECTS, request).keys().getFirst().failedCode())
         .isEqualTo("PRECONDITION_FAILED");
     delete("conditions", "k", null);
-    var absent = new Condition(null, "*");
+    var absent = new WritePrecondition(null, "*");
     house.ask(COMMIT_OBJECT, house.commitment(session, "conditions", "k", absent));
     assertThat(versions("conditions")).hasSize(4);
   }
@@ -184,25 +184,25 @@ class CatalogVersionsIT {
     }
     var wishes =
         List.of(
-            new DeleteKey("k", ids.get(3), Condition.NONE),
-            new DeleteKey("k", ids.get(2), Condition.NONE),
-            new DeleteKey("k", ids.get(0), Condition.NONE),
-            new DeleteKey("new", null, Condition.NONE),
-            new DeleteKey("new", null, Condition.NONE),
-            new DeleteKey("k", "ab".repeat(16), Condition.NONE));
-    var answers = house.ask(DELETE_OBJECTS, new DeleteObjects("bulk", wishes)).keys();
-    assertThat(answers)
+            new DeleteKey("k", ids.get(3), WritePrecondition.NONE),
+            new DeleteKey("k", ids.get(2), WritePrecondition.NONE),
+            new DeleteKey("k", ids.get(0), WritePrecondition.NONE),
+            new DeleteKey("new", null, WritePrecondition.NONE),
+            new DeleteKey("new", null, WritePrecondition.NONE),
+            new DeleteKey("k", "ab".repeat(16), WritePrecondition.NONE));
+    var responses = house.ask(DELETE_OBJECTS, new DeleteObjects("bulk", wishes)).keys();
+    assertThat(responses)
         .extracting(DeletedKey::existed)
         .containsExactly(true, true, true, false, false, false);
-    assertThat(answers.get(3).markerId()).isNotNull().isEqualTo(answers.get(4).markerId());
+    assertThat(responses.get(3).markerId()).isNotNull().isEqualTo(responses.get(4).markerId());
     assertThat(current("bulk", "k")).isEqualTo(ids.get(1));
     assertThat(versions("bulk")).hasSize(2);
 
     var both =
         List.of(
-            new DeleteKey("k", null, Condition.NONE),
-            new DeleteKey("k", ids.get(1), Condition.NONE),
-            new DeleteKey("new", answers.get(3).markerId(), Condition.NONE));
+            new DeleteKey("k", null, WritePrecondition.NONE),
+            new DeleteKey("k", ids.get(1), WritePrecondition.NONE),
+            new DeleteKey("new", responses.get(3).markerId(), WritePrecondition.NONE));
     house.ask(DELETE_OBJECTS, new DeleteObjects("bulk", both));
     assertThat(versions("bulk")).extracting(ListedVersion::marker).containsExactly(true);
     delete("bulk", "k", versions("bulk").getFirst().publicId());
@@ -258,7 +258,7 @@ class CatalogVersionsIT {
   }
 
   private static boolean isScanned(Committed version) {
-    var leaf = Names.leaf(WriteId.parse(version.versionId()));
+    var leaf = StoragePaths.leaf(WriteId.parse(version.versionId()));
     return house.ask(LIST_SHARDS, new ListShards(leaf, null, 10_000)).segments().stream()
         .anyMatch(row -> version.versionId().equals(row.versionId()));
   }
@@ -274,18 +274,21 @@ class CatalogVersionsIT {
       }
       var key = "k" + round % 5;
       var known = versions("race").stream().filter(v -> v.key().equals(key)).toList();
-      List<Future<?>> answers = new ArrayList<>();
+      List<Future<?>> responses = new ArrayList<>();
       for (int i = 0; i < 4; i++) {
-        answers.add(
-            house.bus.ask(COMMIT_OBJECT, house.commitment(session, "race", key, Condition.NONE)));
-        var wish = new DeleteKey(key, null, Condition.NONE);
-        answers.add(house.bus.ask(DELETE_OBJECTS, new DeleteObjects("race", List.of(wish))));
+        responses.add(
+            house.bus.request(
+                COMMIT_OBJECT, house.commitment(session, "race", key, WritePrecondition.NONE)));
+        var request = new DeleteKey(key, null, WritePrecondition.NONE);
+        responses.add(
+            house.bus.request(DELETE_OBJECTS, new DeleteObjects("race", List.of(request))));
       }
       for (var version : known) {
-        var wish = new DeleteKey(key, version.publicId(), Condition.NONE);
-        answers.add(house.bus.ask(DELETE_OBJECTS, new DeleteObjects("race", List.of(wish))));
+        var request = new DeleteKey(key, version.publicId(), WritePrecondition.NONE);
+        responses.add(
+            house.bus.request(DELETE_OBJECTS, new DeleteObjects("race", List.of(request))));
       }
-      House.await(Future.all(answers));
+      House.await(Future.all(responses));
       assertThat(VersionModel.strayRows(house)).isZero();
     }
   }

@@ -1,37 +1,37 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogContract.CHANGE_BUCKET;
-import static io.kintsugi.contract.CatalogContract.CLOSE_SESSION;
-import static io.kintsugi.contract.CatalogContract.COMMIT_OBJECT;
-import static io.kintsugi.contract.CatalogContract.CREATE_BUCKET;
-import static io.kintsugi.contract.CatalogContract.DELETE_BUCKET;
-import static io.kintsugi.contract.CatalogContract.DELETE_OBJECTS;
-import static io.kintsugi.contract.CatalogContract.FIND_OBJECT;
-import static io.kintsugi.contract.CatalogContract.GET_BUCKET;
-import static io.kintsugi.contract.CatalogContract.HEAD_OBJECT;
-import static io.kintsugi.contract.CatalogContract.LIST_BUCKETS;
-import static io.kintsugi.contract.CatalogContract.RENEW_SESSION;
+import static io.kintsugi.contract.catalog.CatalogContract.CHANGE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.CLOSE_SESSION;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.CREATE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
+import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.GET_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.HEAD_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.LIST_BUCKETS;
+import static io.kintsugi.contract.catalog.CatalogContract.RENEW_SESSION;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogContract.ChangeBucket;
-import io.kintsugi.contract.CatalogContract.CloseSession;
-import io.kintsugi.contract.CatalogContract.Committed;
-import io.kintsugi.contract.CatalogContract.CreateBucket;
-import io.kintsugi.contract.CatalogContract.DeleteBucket;
-import io.kintsugi.contract.CatalogContract.DeleteKey;
-import io.kintsugi.contract.CatalogContract.DeleteObjects;
-import io.kintsugi.contract.CatalogContract.DeletedKey;
-import io.kintsugi.contract.CatalogContract.FindObject;
-import io.kintsugi.contract.CatalogContract.GetBucket;
-import io.kintsugi.contract.CatalogContract.HeadObject;
-import io.kintsugi.contract.CatalogContract.ListBuckets;
-import io.kintsugi.contract.CatalogContract.RenewSession;
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Location;
-import io.kintsugi.contract.Packed;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogContract.ChangeBucket;
+import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
+import io.kintsugi.contract.catalog.CatalogContract.Committed;
+import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
+import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
+import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.List;
@@ -43,7 +43,7 @@ import org.junit.jupiter.api.Test;
 /// Buckets, sessions and commits, asked of a catalog on a real database (A7: nothing lives in
 /// memory alone).
 class CatalogVerticleIT {
-  private static final Condition ABSENT = new Condition(null, "*");
+  private static final WritePrecondition ABSENT = new WritePrecondition(null, "*");
   private static House house;
 
   @BeforeAll
@@ -59,14 +59,14 @@ class CatalogVerticleIT {
   @Test
   void aBucketIsCreatedChangedAndDeleted() {
     var created = house.ask(CREATE_BUCKET, new CreateBucket("plain", null, null, "eu-1"));
-    assertThat(created.layout()).isEqualTo(new Layout(6, 2));
+    assertThat(created.layout()).isEqualTo(new ErasureLayout(6, 2));
     assertThat(created.bucketClass()).isEqualTo("standard");
     assertThat(created.version()).isEqualTo(1);
     assertThat(house.ask(GET_BUCKET, new GetBucket("plain"))).isEqualTo(created);
 
-    var change = new ChangeBucket("plain", new Layout(1, 0), "critical", null, "refuse", 1L);
+    var change = new ChangeBucket("plain", new ErasureLayout(1, 0), "critical", null, "refuse", 1L);
     var changed = house.ask(CHANGE_BUCKET, change);
-    assertThat(changed.layout()).isEqualTo(new Layout(1, 0));
+    assertThat(changed.layout()).isEqualTo(new ErasureLayout(1, 0));
     assertThat(changed.warning()).isEqualTo("1+0 survives no loss");
     assertThat(changed.onShortage()).isEqualTo("refuse");
     assertThat(changed.version()).isEqualTo(2);
@@ -79,7 +79,7 @@ class CatalogVerticleIT {
     assertThat(notEmpty.detail("what")).isEqualTo("bucket-not-empty");
     house.ask(
         DELETE_OBJECTS,
-        new DeleteObjects("plain", List.of(new DeleteKey("a", null, Condition.NONE))));
+        new DeleteObjects("plain", List.of(new DeleteKey("a", null, WritePrecondition.NONE))));
     house.ask(DELETE_BUCKET, new DeleteBucket("plain"));
     assertThat(house.refusal(GET_BUCKET, new GetBucket("plain")).detail("what"))
         .isEqualTo("bucket");
@@ -89,20 +89,20 @@ class CatalogVerticleIT {
   void anObjectIsFoundAsItWasCommitted() {
     house.bucket("found");
     var session = house.session();
-    var layout = new Layout(4, 2);
+    var layout = new ErasureLayout(4, 2);
     var segments =
         List.of(
             house.segment(session, 0, 0, 70, layout), house.segment(session, 1, 70, 30, layout));
-    var question = House.commitment(session, "found", "ä/𝄞", Condition.NONE, segments);
-    var committed = house.ask(COMMIT_OBJECT, question);
+    var request = House.commitment(session, "found", "ä/𝄞", WritePrecondition.NONE, segments);
+    var committed = house.ask(COMMIT_OBJECT, request);
     var entry = house.ask(FIND_OBJECT, new FindObject("found", "ä/𝄞", null));
     assertThat(entry.versionId()).isEqualTo(committed.versionId());
-    assertThat(entry.info()).isEqualTo(question.info());
+    assertThat(entry.info()).isEqualTo(request.info());
     assertThat(entry.segments()).isEqualTo(segments);
     assertThat(house.ask(FIND_OBJECT, new FindObject("found", "ä/𝄞", entry.versionId())))
         .isEqualTo(entry);
     var head = house.ask(HEAD_OBJECT, new HeadObject("found", "ä/𝄞", null));
-    assertThat(head.info()).isEqualTo(question.info());
+    assertThat(head.info()).isEqualTo(request.info());
     assertThat(head.partSizes()).isEmpty();
 
     assertThat(what(new FindObject("found", "nothing", null))).isEqualTo("key");
@@ -115,15 +115,17 @@ class CatalogVerticleIT {
   void aShardInAPackIsFoundWhereItLies() {
     house.bucket("packed");
     var session = house.session();
-    var file = house.segment(session, 0, 0, 70, new Layout(1, 2));
-    var locations = new ArrayList<Location>();
+    var file = house.segment(session, 0, 0, 70, new ErasureLayout(1, 2));
+    var locations = new ArrayList<ShardLocation>();
     for (var at : file.locations()) {
-      var packed = at.index() == 1 ? null : new Packed("packs/" + session + "-7", 64, 700);
+      var packed = at.index() == 1 ? null : new PackLocation("packs/" + session + "-7", 64, 700);
       locations.add(
-          new Location(at.index(), at.attemptId(), at.originId(), at.incarnation(), true, packed));
+          new ShardLocation(
+              at.index(), at.attemptId(), at.originId(), at.incarnation(), true, packed));
     }
     var segments = List.of(file.withLocations(locations));
-    house.ask(COMMIT_OBJECT, House.commitment(session, "packed", "k", Condition.NONE, segments));
+    house.ask(
+        COMMIT_OBJECT, House.commitment(session, "packed", "k", WritePrecondition.NONE, segments));
     assertThat(house.ask(FIND_OBJECT, new FindObject("packed", "k", null)).segments())
         .isEqualTo(segments);
     assertThat(
@@ -140,8 +142,8 @@ class CatalogVerticleIT {
         .isEqualTo(1);
   }
 
-  private static String what(FindObject question) {
-    var failure = house.refusal(FIND_OBJECT, question);
+  private static String what(FindObject request) {
+    var failure = house.refusal(FIND_OBJECT, request);
     assertThat(failure.code()).isEqualTo(FailureCode.NOT_FOUND);
     return String.valueOf(failure.detail("what"));
   }
@@ -150,14 +152,14 @@ class CatalogVerticleIT {
   void aCommitAskedForTwiceIsAnsweredTheSameEvenOnceItWasReplaced() {
     house.bucket("twice");
     var session = house.session();
-    var question = house.commitment(session, "twice", "k", ABSENT);
-    var first = house.ask(COMMIT_OBJECT, question);
-    assertThat(house.ask(COMMIT_OBJECT, question)).isEqualTo(first);
+    var request = house.commitment(session, "twice", "k", ABSENT);
+    var first = house.ask(COMMIT_OBJECT, request);
+    assertThat(house.ask(COMMIT_OBJECT, request)).isEqualTo(first);
     var second = house.put(session, "twice", "k");
     assertThat(second.seq()).isGreaterThan(first.seq());
-    assertThat(house.ask(COMMIT_OBJECT, question)).isEqualTo(first);
+    assertThat(house.ask(COMMIT_OBJECT, request)).isEqualTo(first);
     house.ask(CLOSE_SESSION, new CloseSession(session));
-    assertThat(house.ask(COMMIT_OBJECT, question)).isEqualTo(first);
+    assertThat(house.ask(COMMIT_OBJECT, request)).isEqualTo(first);
     assertThat(house.ask(FIND_OBJECT, new FindObject("twice", "k", null)).versionId())
         .isEqualTo(second.versionId());
   }
@@ -170,22 +172,22 @@ class CatalogVerticleIT {
     var low = house.session();
     house.ask(CLOSE_SESSION, new CloseSession(closed));
     house.put(good, "drops", "taken");
-    var below = house.commitment(low, "drops", "below", Condition.NONE);
+    var below = house.commitment(low, "drops", "below", WritePrecondition.NONE);
     house.ask(RENEW_SESSION, new RenewSession(low, 1_000_000));
-    var answers = new ArrayList<Future<Committed>>();
-    for (var question :
+    var responses = new ArrayList<Future<Committed>>();
+    for (var request :
         List.of(
-            house.commitment(good, "drops", "fine-1", Condition.NONE),
-            house.commitment(closed, "drops", "closed", Condition.NONE),
+            house.commitment(good, "drops", "fine-1", WritePrecondition.NONE),
+            house.commitment(closed, "drops", "closed", WritePrecondition.NONE),
             below,
-            house.commitment(good, "nowhere", "x", Condition.NONE),
+            house.commitment(good, "nowhere", "x", WritePrecondition.NONE),
             house.commitment(good, "drops", "taken", ABSENT),
-            house.commitment(good, "drops", "nul\u0000", Condition.NONE),
+            house.commitment(good, "drops", "nul\u0000", WritePrecondition.NONE),
             house.commitment(good, "drops", "fine-2", ABSENT))) {
-      answers.add(house.bus.ask(COMMIT_OBJECT, question));
+      responses.add(house.bus.request(COMMIT_OBJECT, request));
     }
-    House.await(Future.join(answers).transform(_ -> Future.succeededFuture()));
-    assertThat(answers.stream().map(CatalogVerticleIT::outcome))
+    House.await(Future.join(responses).transform(_ -> Future.succeededFuture()));
+    assertThat(responses.stream().map(CatalogVerticleIT::outcome))
         .containsExactly(
             "done",
             "CONFLICT session",
@@ -196,11 +198,11 @@ class CatalogVerticleIT {
             "done");
   }
 
-  private static String outcome(Future<Committed> answer) {
-    if (answer.succeeded()) {
+  private static String outcome(Future<Committed> response) {
+    if (response.succeeded()) {
       return "done";
     }
-    var failure = Failure.from(answer.cause());
+    var failure = KintsugiException.from(response.cause());
     return failure.code() + " " + failure.detail("what");
   }
 
@@ -210,14 +212,14 @@ class CatalogVerticleIT {
     var session = house.session();
     for (int round = 0; round < 5; round++) {
       var key = "k" + round;
-      var answers =
+      var responses =
           IntStream.range(0, 50)
               .mapToObj(_ -> house.commitment(session, "race", key, ABSENT))
-              .map(question -> house.bus.ask(COMMIT_OBJECT, question))
+              .map(request -> house.bus.request(COMMIT_OBJECT, request))
               .toList();
-      House.await(Future.join(answers).transform(_ -> Future.succeededFuture()));
-      assertThat(answers.stream().filter(Future::succeeded)).hasSize(1);
-      assertThat(answers.stream().filter(Future::failed).map(CatalogVerticleIT::outcome))
+      House.await(Future.join(responses).transform(_ -> Future.succeededFuture()));
+      assertThat(responses.stream().filter(Future::succeeded)).hasSize(1);
+      assertThat(responses.stream().filter(Future::failed).map(CatalogVerticleIT::outcome))
           .hasSize(49)
           .containsOnly("PRECONDITION_FAILED null");
     }
@@ -231,10 +233,10 @@ class CatalogVerticleIT {
     house.put(session, "gone", "a");
     var wishes =
         List.of(
-            new DeleteKey("a", null, Condition.NONE),
-            new DeleteKey("a", null, Condition.NONE),
-            new DeleteKey("never", null, Condition.NONE),
-            new DeleteKey("kept", null, new Condition("other", null)));
+            new DeleteKey("a", null, WritePrecondition.NONE),
+            new DeleteKey("a", null, WritePrecondition.NONE),
+            new DeleteKey("never", null, WritePrecondition.NONE),
+            new DeleteKey("kept", null, new WritePrecondition("other", null)));
     assertThat(house.ask(DELETE_OBJECTS, new DeleteObjects("gone", wishes)).keys())
         .containsExactly(
             new DeletedKey("a", true, null),

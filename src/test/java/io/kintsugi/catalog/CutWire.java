@@ -1,6 +1,6 @@
 package io.kintsugi.catalog;
 
-import io.kintsugi.sql.PgAddress;
+import io.kintsugi.sql.PgConnectionConfig;
 import io.netty.channel.ChannelOption;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -41,7 +41,7 @@ final class CutWire implements AutoCloseable {
   private final AtomicInteger commits = new AtomicInteger();
   private final NetServer server;
 
-  CutWire(PgAddress to) {
+  CutWire(PgConnectionConfig to) {
     NetClient client = vertx.createNetClient();
     server =
         vertx

@@ -1,27 +1,27 @@
 package io.kintsugi.catalog;
 
-import io.kintsugi.contract.CatalogContract;
-import io.kintsugi.contract.CatalogContract.Bucket;
-import io.kintsugi.contract.CatalogContract.CommitObject;
-import io.kintsugi.contract.CatalogContract.Committed;
-import io.kintsugi.contract.CatalogContract.CreateBucket;
-import io.kintsugi.contract.CatalogContract.GetStanding;
-import io.kintsugi.contract.CatalogContract.OpenSession;
-import io.kintsugi.contract.CatalogContract.Standing;
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Location;
-import io.kintsugi.contract.ObjectInfo;
-import io.kintsugi.contract.OriginContract;
-import io.kintsugi.contract.OriginContract.OriginState;
-import io.kintsugi.contract.OriginContract.Origins;
-import io.kintsugi.contract.Segment;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
+import io.kintsugi.contract.catalog.CatalogContract.Committed;
+import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
+import io.kintsugi.contract.catalog.CatalogContract.GetStanding;
+import io.kintsugi.contract.catalog.CatalogContract.OpenSession;
+import io.kintsugi.contract.catalog.CatalogContract.Standing;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Origins;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.kernel.Bus;
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.VertxWorld;
-import io.kintsugi.sql.PgAddress;
+import io.kintsugi.sql.PgConnectionConfig;
 import io.kintsugi.sql.TestPostgres;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
@@ -50,17 +50,17 @@ import org.awaitility.Awaitility;
 
 /// A catalog of its own on a database without rows, and one who asks it over the bus as its
 /// neighbours would.
-final class House implements AutoCloseable {
-  static final String ORIGIN_INCARNATION = "00000000000000aa";
-  private static final int ANSWER_SECONDS = 5;
-  private static final int PATIENCE_SECONDS = 120;
+public final class House implements AutoCloseable {
+  public static final String ORIGIN_INCARNATION = "00000000000000aa";
+  private static final int RESPONSE_SECONDS = 5;
+  private static final int TIMEOUT_SECONDS = 120;
 
   /// Nobody renews the sessions of tests.
   private static final long LEASE_MILLIS = 3_600_000;
 
-  final Vertx vertx = Vertx.vertx();
-  final PgAddress address;
-  final Bus bus;
+  public final Vertx vertx = Vertx.vertx();
+  public final PgConnectionConfig address;
+  public final MessageBus bus;
   final Set<String> away = ConcurrentHashMap.newKeySet();
 
   /// Failure domains of origins that share one.
@@ -69,7 +69,7 @@ final class House implements AutoCloseable {
   private final AtomicLong counter = new AtomicLong(1);
   private final Queue<Connection> idle = new ConcurrentLinkedQueue<>();
 
-  House() {
+  public House() {
     this(new JsonObject());
   }
 
@@ -77,7 +77,7 @@ final class House implements AutoCloseable {
     this(TestPostgres.freshCatalog(), config);
   }
 
-  House(PgAddress address, JsonObject config) {
+  House(PgConnectionConfig address, JsonObject config) {
     this.address = address;
     var whole =
         new JsonObject()
@@ -86,8 +86,8 @@ final class House implements AutoCloseable {
             .put("leaseMillis", LEASE_MILLIS)
             .mergeIn(config);
     await(vertx.deployVerticle(new CatalogVerticle(), new DeploymentOptions().setConfig(whole)));
-    bus = VertxWorld.of(vertx, new JsonObject()).bus();
-    bus.answer(OriginContract.LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(origins())));
+    bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
+    bus.handle(OriginContract.LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(origins())));
   }
 
   /// Origins o0 to o15; those that are away do not answer.
@@ -132,7 +132,7 @@ final class House implements AutoCloseable {
   /// after such a silence.
   static House through(House first, int port, long silenceMillis) {
     var a = first.address;
-    var detour = new PgAddress("127.0.0.1", port, a.database(), a.user(), a.password());
+    var detour = new PgConnectionConfig("127.0.0.1", port, a.database(), a.user(), a.password());
     return new House(
         first.address,
         new JsonObject().put("postgres", detour.revealUri()).put("silenceMillis", silenceMillis));
@@ -151,29 +151,30 @@ final class House implements AutoCloseable {
         + address.database();
   }
 
-  <Q extends Record, A extends Record> A ask(Call<Q, A> call, Q question) {
-    return await(bus.ask(call, question));
+  public <Q extends Record, A extends Record> A ask(RpcMethod<Q, A> call, Q request) {
+    return await(bus.request(call, request));
   }
 
-  <Q extends Record, A extends Record> Failure refusal(Call<Q, A> call, Q question) {
+  public <Q extends Record, A extends Record> KintsugiException refusal(
+      RpcMethod<Q, A> call, Q request) {
     try {
-      var answer = bus.ask(call, question).toCompletionStage().toCompletableFuture();
-      throw new AssertionError("answered " + answer.get(PATIENCE_SECONDS, TimeUnit.SECONDS));
+      var response = bus.request(call, request).toCompletionStage().toCompletableFuture();
+      throw new AssertionError("answered " + response.get(TIMEOUT_SECONDS, TimeUnit.SECONDS));
     } catch (ExecutionException e) {
-      return Failure.from(e);
+      return KintsugiException.from(e);
     } catch (InterruptedException | TimeoutException e) {
       throw new AssertionError(e);
     }
   }
 
-  static <T> T await(Future<T> future) {
+  public static <T> T await(Future<T> future) {
     try {
       return future
           .toCompletionStage()
           .toCompletableFuture()
-          .get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+          .get(TIMEOUT_SECONDS, TimeUnit.SECONDS);
     } catch (ExecutionException e) {
-      throw Failure.from(e);
+      throw KintsugiException.from(e);
     } catch (InterruptedException | TimeoutException e) {
       throw new AssertionError(e);
     }
@@ -184,41 +185,41 @@ final class House implements AutoCloseable {
     var now = Instant.now();
     return Awaitility.await()
         .pollDelay(Duration.ZERO)
-        .atMost(PATIENCE_SECONDS, TimeUnit.SECONDS)
+        .atMost(TIMEOUT_SECONDS, TimeUnit.SECONDS)
         .until(
             () -> ask(CatalogContract.GET_STANDING, new GetStanding()),
             standing -> !standing.at().isBefore(now));
   }
 
   /// Waits until so many of this database's transactions wait for a lock.
-  void awaitWaiting(int count) {
+  public void awaitWaiting(int count) {
     var waiting =
         "SELECT count(*) FROM pg_stat_activity"
             + " WHERE datname = current_database() AND wait_event_type = 'Lock'";
-    Awaitility.await()
-        .atMost(PATIENCE_SECONDS, TimeUnit.SECONDS)
-        .until(() -> sql(waiting) == count);
+    Awaitility.await().atMost(TIMEOUT_SECONDS, TimeUnit.SECONDS).until(() -> sql(waiting) == count);
   }
 
-  Bucket bucket(String name) {
-    return ask(CatalogContract.CREATE_BUCKET, new CreateBucket(name, new Layout(2, 1), null, null));
+  public Bucket bucket(String name) {
+    return ask(
+        CatalogContract.CREATE_BUCKET, new CreateBucket(name, new ErasureLayout(2, 1), null, null));
   }
 
-  String session() {
+  public String session() {
     return ask(CatalogContract.OPEN_SESSION, new OpenSession("test")).sessionId();
   }
 
   /// The next id of a session.
-  String id(String session) {
+  public String id(String session) {
     return new WriteId(Long.parseUnsignedLong(session, 16), counter.getAndIncrement()).toString();
   }
 
   /// A segment on origins o0, o1, ..., all landed.
-  Segment segment(String session, int ordinal, long offset, long sizeBytes, Layout layout) {
-    var locations = new ArrayList<Location>();
+  public Segment segment(
+      String session, int ordinal, long offset, long sizeBytes, ErasureLayout layout) {
+    var locations = new ArrayList<ShardLocation>();
     var digests = new ArrayList<String>();
     for (int i = 0; i < layout.shards(); i++) {
-      locations.add(new Location(i, id(session), "o" + i, ORIGIN_INCARNATION, true));
+      locations.add(new ShardLocation(i, id(session), "o" + i, ORIGIN_INCARNATION, true));
       digests.add(String.format("%064x", i + 1));
     }
     return new Segment(
@@ -234,14 +235,15 @@ final class House implements AutoCloseable {
         locations);
   }
 
-  static Segment with(Segment segment, List<Location> locations) {
+  static Segment with(Segment segment, List<ShardLocation> locations) {
     return segment.withLocations(locations);
   }
 
   static Segment missing(Segment segment, int index) {
     var locations = new ArrayList<>(segment.locations());
     var l = locations.get(index);
-    locations.set(index, new Location(index, l.attemptId(), l.originId(), l.incarnation(), false));
+    locations.set(
+        index, new ShardLocation(index, l.attemptId(), l.originId(), l.incarnation(), false));
     return with(segment, locations);
   }
 
@@ -255,25 +257,30 @@ final class House implements AutoCloseable {
         Instant.parse("2026-01-02T03:04:05.678901Z"));
   }
 
-  CommitObject commitment(String session, String bucket, String key, Condition condition) {
-    var segment = segment(session, 0, 0, 100, new Layout(2, 1));
+  CommitObject commitment(String session, String bucket, String key, WritePrecondition condition) {
+    var segment = segment(session, 0, 0, 100, new ErasureLayout(2, 1));
     return commitment(session, bucket, key, condition, List.of(segment));
   }
 
-  static CommitObject commitment(
-      String session, String bucket, String key, Condition condition, List<Segment> segments) {
+  public static CommitObject commitment(
+      String session,
+      String bucket,
+      String key,
+      WritePrecondition condition,
+      List<Segment> segments) {
     long size = segments.stream().mapToLong(Segment::sizeBytes).sum();
     var versionId = segments.getFirst().writeId();
     return new CommitObject(
         session, bucket, key, versionId, info(size, "etag-" + versionId), segments, condition);
   }
 
-  Committed put(String session, String bucket, String key) {
-    return ask(CatalogContract.COMMIT_OBJECT, commitment(session, bucket, key, Condition.NONE));
+  public Committed put(String session, String bucket, String key) {
+    return ask(
+        CatalogContract.COMMIT_OBJECT, commitment(session, bucket, key, WritePrecondition.NONE));
   }
 
   /// Looks into, or changes, the database behind the catalog's back.
-  long sql(String statement) {
+  public long sql(String statement) {
     try {
       var connection = idle();
       try (var prepared = connection.createStatement()) {
@@ -293,7 +300,7 @@ final class House implements AutoCloseable {
   /// One that nobody uses now and that still answers, or a new one.
   private Connection idle() throws SQLException {
     for (var kept = idle.poll(); kept != null; kept = idle.poll()) {
-      if (kept.isValid(ANSWER_SECONDS)) {
+      if (kept.isValid(RESPONSE_SECONDS)) {
         return kept;
       }
       kept.close();
@@ -313,7 +320,7 @@ final class House implements AutoCloseable {
     }
   }
 
-  Connection connect() throws SQLException {
+  public Connection connect() throws SQLException {
     return DriverManager.getConnection(address.jdbcUrl(), address.user(), address.password());
   }
 

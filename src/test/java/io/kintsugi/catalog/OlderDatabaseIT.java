@@ -1,24 +1,24 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogContract.COMMIT_OBJECT;
-import static io.kintsugi.contract.CatalogContract.FIND_OBJECT;
-import static io.kintsugi.contract.CatalogJournalContract.BEGIN_REBUILD;
-import static io.kintsugi.contract.CatalogJournalContract.FINISH_REBUILD;
-import static io.kintsugi.contract.CatalogJournalContract.GET_JOURNAL_STATE;
-import static io.kintsugi.contract.CatalogJournalContract.READ_CHANGES;
-import static io.kintsugi.contract.CatalogJournalContract.SET_GUARD;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.BEGIN_REBUILD;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.FINISH_REBUILD;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.GET_JOURNAL_STATE;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.READ_CHANGES;
+import static io.kintsugi.contract.catalog.CatalogJournalContract.SET_GUARD;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogContract.FindObject;
-import io.kintsugi.contract.CatalogJournalContract.BeginRebuild;
-import io.kintsugi.contract.CatalogJournalContract.FinishRebuild;
-import io.kintsugi.contract.CatalogJournalContract.GetJournalState;
-import io.kintsugi.contract.CatalogJournalContract.ReadChanges;
-import io.kintsugi.contract.CatalogJournalContract.SetGuard;
-import io.kintsugi.contract.Condition;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.Reached;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FinishRebuild;
+import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SetGuard;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureCode;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import org.junit.jupiter.api.AfterEach;
@@ -40,7 +40,7 @@ class OlderDatabaseIT {
   @BeforeEach
   void open() {
     house = new House(new JsonObject().put("journal", true));
-    house.bus.answer(JournalContract.REACH, _ -> Future.succeededFuture(new Reached(0)));
+    house.bus.handle(JournalContract.REACH, _ -> Future.succeededFuture(new Reached(0)));
     house.ask(SET_GUARD, FREE);
     house.bucket(BUCKET);
     session = house.session();
@@ -62,7 +62,7 @@ class OlderDatabaseIT {
   }
 
   private void assertNotUsed() {
-    var commitment = house.commitment(session, BUCKET, "lost", Condition.NONE);
+    var commitment = house.commitment(session, BUCKET, "lost", WritePrecondition.NONE);
     var refusal = house.refusal(COMMIT_OBJECT, commitment);
     assertThat(refusal.code()).isEqualTo(FailureCode.UNAVAILABLE);
     assertThat(refusal.text()).contains("not in use");

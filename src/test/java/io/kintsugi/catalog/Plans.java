@@ -5,9 +5,9 @@ import io.vertx.core.json.JsonObject;
 import java.sql.SQLException;
 
 /// What PostgreSQL does for a statement, planned as one that is kept for any parameters.
-record Plans(House house) {
+public record Plans(House house) {
   /// The parameters that report so many damages as were put into the queue last.
-  String newest(int count) throws SQLException {
+  public String newest(int count) throws SQLException {
     var sql =
         "SELECT format('%L, %L, %L, %L, %L, %L, %L', array_agg(write_id), array_agg(shard_index),"
             + " array_agg(attempt_id), array_agg(origin_id), array_agg('MISSING'::text),"
@@ -25,7 +25,7 @@ record Plans(House house) {
   }
 
   /// Runs it, takes it back, and tells how many rows all of its nodes came by.
-  long rowsTouched(String sql, String types, String parameters) throws SQLException {
+  public long rowsTouched(String sql, String types, String parameters) throws SQLException {
     return rowsTouched(sql, types, parameters, "SET LOCAL plan_cache_mode = force_generic_plan");
   }
 

@@ -1,19 +1,19 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogContract.COMMIT_OBJECT;
-import static io.kintsugi.contract.CatalogContract.FIND_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogContract.FindObject;
-import io.kintsugi.contract.CatalogJournalContract;
-import io.kintsugi.contract.CatalogJournalContract.SetGuard;
-import io.kintsugi.contract.Condition;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.Reached;
-import io.kintsugi.kernel.FailureCode;
-import io.kintsugi.sql.PgAddress;
-import io.kintsugi.sql.PgServer;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SetGuard;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.sql.PgConnectionConfig;
 import io.kintsugi.sql.TestPostgres;
+import io.kintsugi.sql.embedded.EmbeddedPgServer;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
@@ -37,9 +37,9 @@ class StandbyIT {
     private final Vertx vertx = Vertx.vertx();
     private final Set<NetSocket> open = ConcurrentHashMap.newKeySet();
     private final int port;
-    private volatile PgAddress to;
+    private volatile PgConnectionConfig to;
 
-    Door(PgAddress first) {
+    Door(PgConnectionConfig first) {
       to = first;
       var client = vertx.createNetClient();
       port =
@@ -65,7 +65,7 @@ class StandbyIT {
     }
 
     /// A server that goes closes what it had open; one that is passed by closes nothing.
-    void lead(PgAddress next, boolean cut) {
+    void lead(PgConnectionConfig next, boolean cut) {
       to = next;
       if (cut) {
         open.forEach(NetSocket::close);
@@ -80,27 +80,27 @@ class StandbyIT {
   }
 
   @Test
-  void isNeitherWrittenNorTakenForTheCatalogAndIsLeftOnceTheOtherIsThere(@TempDir Path folder)
+  void isNeitherWrittenNorTakenForTheCatalogAndIsLeftOnceTheOtherIsThere(@TempDir Path directory)
       throws Exception {
-    var first = folder.resolve("first");
-    var second = folder.resolve("second");
+    var first = directory.resolve("first");
+    var second = directory.resolve("second");
     TestPostgres.provide(first);
     TestPostgres.copy(first, second);
     Files.createFile(second.resolve("postgres/data/standby.signal"));
-    var primary = PgServer.start(first);
-    var standby = PgServer.start(second);
+    var primary = EmbeddedPgServer.start(first);
+    var standby = EmbeddedPgServer.start(second);
     try (var door = new Door(primary.address())) {
       var a = primary.address();
-      var at = new PgAddress("127.0.0.1", door.port, a.database(), a.user(), a.password());
+      var at = new PgConnectionConfig("127.0.0.1", door.port, a.database(), a.user(), a.password());
       try (var house = new House(at, new JsonObject().put("journal", true))) {
-        house.bus.answer(JournalContract.REACH, _ -> Future.succeededFuture(new Reached(0)));
+        house.bus.handle(JournalContract.REACH, _ -> Future.succeededFuture(new Reached(0)));
         house.ask(CatalogJournalContract.SET_GUARD, new SetGuard("free", null, null));
         house.bucket(BUCKET);
         var session = house.session();
         house.put(session, BUCKET, "early");
 
         door.lead(standby.address(), true);
-        var late = house.commitment(session, BUCKET, "late", Condition.NONE);
+        var late = house.commitment(session, BUCKET, "late", WritePrecondition.NONE);
         assertThat(house.refusal(COMMIT_OBJECT, late).code()).isEqualTo(FailureCode.UNAVAILABLE);
         var early = new FindObject(BUCKET, "early", null);
         assertThat(house.refusal(FIND_OBJECT, early).text()).doesNotContain("not in use");

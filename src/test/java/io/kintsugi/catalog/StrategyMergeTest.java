@@ -2,8 +2,9 @@ package io.kintsugi.catalog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogHealContract.HealResult;
-import io.kintsugi.contract.CatalogHealContract.Validation;
+import io.kintsugi.catalog.heal.HealResultMerger;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
+import io.kintsugi.contract.catalog.CatalogHealContract.Validation;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -30,7 +31,7 @@ class StrategyMergeTest {
     "ReplicaRepair, ParityShardRepair, HybridRepair",
   })
   void strategiesMerge(String a, String b, String merged) {
-    var result = ResultMerge.merge(List.of(result(true, 1, a), result(true, 2, b)), 16);
+    var result = HealResultMerger.merge(List.of(result(true, 1, a), result(true, 2, b)), 16);
     assertThat(result.strategyUsed()).isEqualTo(merged.equals("-") ? null : merged);
     assertThat(result.shardsRepaired()).isEqualTo(3);
     assertThat(result.totalShards()).isEqualTo(16);
@@ -40,19 +41,19 @@ class StrategyMergeTest {
   @Test
   void oneSegmentIsAnsweredAsItIs() {
     var only = result(true, 1, "ParityShardRepair");
-    assertThat(ResultMerge.merge(List.of(only), 8)).isEqualTo(only);
+    assertThat(HealResultMerger.merge(List.of(only), 8)).isEqualTo(only);
   }
 
   @Test
   void whereNothingWasWrongNothingIsNamed() {
-    assertThat(ResultMerge.merge(new ArrayList<>(), 8))
+    assertThat(HealResultMerger.merge(new ArrayList<>(), 8))
         .isEqualTo(new HealResult(true, 0, 8, 0, null, List.of()));
   }
 
   @Test
   void oneFailedCheckFailsItsTypeAndSaysWhy() {
     var merged =
-        ResultMerge.merge(
+        HealResultMerger.merge(
             List.of(result(true, 1, "DataShardRepair"), result(false, 0, "DataShardRepair")), 16);
     assertThat(merged.success()).isFalse();
     assertThat(merged.validations())

@@ -1,17 +1,17 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogContract.COMMIT_OBJECT;
-import static io.kintsugi.contract.CatalogContract.DELETE_OBJECTS;
-import static io.kintsugi.contract.CatalogContract.FIND_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
+import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.catalog.CutWire.Place;
-import io.kintsugi.contract.CatalogContract.Committed;
-import io.kintsugi.contract.CatalogContract.DeleteKey;
-import io.kintsugi.contract.CatalogContract.DeleteObjects;
-import io.kintsugi.contract.CatalogContract.FindObject;
-import io.kintsugi.contract.Condition;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogContract.Committed;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureCode;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -26,7 +26,7 @@ class UnknownOutcomeIT {
   private static final String BUCKET = "unknown";
 
   /// Longer than any disk makes a database wait.
-  private static final long PATIENCE_MILLIS = 60_000;
+  private static final long TIMEOUT_MILLIS = 60_000;
 
   private static House house;
   private static CutWire wire;
@@ -37,7 +37,7 @@ class UnknownOutcomeIT {
   static void open() {
     house = new House();
     wire = new CutWire(house.address);
-    far = House.through(house, wire.port(), PATIENCE_MILLIS);
+    far = House.through(house, wire.port(), TIMEOUT_MILLIS);
     house.bucket(BUCKET);
     session = house.session();
   }
@@ -50,7 +50,8 @@ class UnknownOutcomeIT {
   }
 
   private static DeleteObjects deletion(String key) {
-    return new DeleteObjects(BUCKET, java.util.List.of(new DeleteKey(key, null, Condition.NONE)));
+    return new DeleteObjects(
+        BUCKET, java.util.List.of(new DeleteKey(key, null, WritePrecondition.NONE)));
   }
 
   private static String current(String key) {
@@ -98,42 +99,42 @@ class UnknownOutcomeIT {
   @EnumSource(names = {"BEFORE_ANSWER", "RESET"})
   void aPutWhoseAnswerWasLostIsAskedForAgainAndStoredOnce(Place place) {
     var key = "put-" + place;
-    var question = house.commitment(session, BUCKET, key, Condition.NONE);
+    var request = house.commitment(session, BUCKET, key, WritePrecondition.NONE);
     wire.cut(place, () -> {});
 
-    var committed = far.ask(COMMIT_OBJECT, question);
+    var committed = far.ask(COMMIT_OBJECT, request);
 
     assertThat(wire.wasCut()).isTrue();
     assertThat(wire.commits()).isEqualTo(2);
-    assertThat(committed.versionId()).isEqualTo(question.versionId());
-    assertThat(current(key)).isEqualTo(question.versionId());
+    assertThat(committed.versionId()).isEqualTo(request.versionId());
+    assertThat(current(key)).isEqualTo(request.versionId());
     assertThat(changes("object-committed", key)).isEqualTo(1);
   }
 
   @Test
   void aDatabaseThatFallsSilentHoldsUpCommitsForAWhileOnly() {
-    var question = house.commitment(session, BUCKET, "silent", Condition.NONE);
+    var request = house.commitment(session, BUCKET, "silent", WritePrecondition.NONE);
     try (var hasty = House.through(house, wire.port(), 2_000)) {
       wire.cut(Place.SILENT, () -> {});
 
-      var committed = hasty.ask(COMMIT_OBJECT, question);
+      var committed = hasty.ask(COMMIT_OBJECT, request);
 
       assertThat(wire.wasCut()).isTrue();
-      assertThat(committed.versionId()).isEqualTo(question.versionId());
+      assertThat(committed.versionId()).isEqualTo(request.versionId());
     }
     assertThat(changes("object-committed", "silent")).isEqualTo(1);
   }
 
   @Test
   void aPutThatIsAskedForAgainDoesNotCoverWhatWasStoredSince() {
-    var question = house.commitment(session, BUCKET, "covered", Condition.NONE);
+    var request = house.commitment(session, BUCKET, "covered", WritePrecondition.NONE);
     var since = new AtomicReference<Committed>();
     wire.cut(Place.BEFORE_ANSWER, () -> since.set(house.put(session, BUCKET, "covered")));
 
-    var committed = far.ask(COMMIT_OBJECT, question);
+    var committed = far.ask(COMMIT_OBJECT, request);
 
     assertThat(wire.wasCut()).isTrue();
-    assertThat(committed.versionId()).isEqualTo(question.versionId());
+    assertThat(committed.versionId()).isEqualTo(request.versionId());
     assertThat(since.get().seq()).isGreaterThan(committed.seq());
     assertThat(current("covered")).isEqualTo(since.get().versionId());
     assertThat(changes("object-committed", "covered")).isEqualTo(2);
@@ -141,13 +142,13 @@ class UnknownOutcomeIT {
 
   @Test
   void aPutThatNeverReachedTheDatabaseIsStoredByTheNextTry() {
-    var question = house.commitment(session, BUCKET, "late", Condition.NONE);
+    var request = house.commitment(session, BUCKET, "late", WritePrecondition.NONE);
     wire.cut(Place.BEFORE_COMMIT, () -> {});
 
-    assertThat(far.ask(COMMIT_OBJECT, question).versionId()).isEqualTo(question.versionId());
+    assertThat(far.ask(COMMIT_OBJECT, request).versionId()).isEqualTo(request.versionId());
 
     assertThat(wire.wasCut()).isTrue();
-    assertThat(current("late")).isEqualTo(question.versionId());
+    assertThat(current("late")).isEqualTo(request.versionId());
     assertThat(changes("object-committed", "late")).isEqualTo(1);
   }
 }

@@ -1,12 +1,12 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.CatalogContract.CHANGE_BUCKET;
-import static io.kintsugi.contract.CatalogContract.DELETE_OBJECTS;
+import static io.kintsugi.contract.catalog.CatalogContract.CHANGE_BUCKET;
+import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
 
-import io.kintsugi.contract.CatalogContract.ChangeBucket;
-import io.kintsugi.contract.CatalogContract.DeleteKey;
-import io.kintsugi.contract.CatalogContract.DeleteObjects;
-import io.kintsugi.contract.Condition;
+import io.kintsugi.contract.catalog.CatalogContract.ChangeBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.model.WritePrecondition;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 
 /// A bucket with versions as a list per key, the newest first, beside the real one: what is done to
 /// one is done to both.
-final class VersionModel {
+public final class VersionModel {
   private static final Comparator<String> BY_BYTES =
       (a, b) ->
           Arrays.compareUnsigned(
@@ -42,36 +42,36 @@ final class VersionModel {
       """;
 
   /// A version or marker.
-  record Kept(String id, boolean marker, boolean isNull) {
-    String publicId() {
+  public record Kept(String id, boolean marker, boolean isNull) {
+    public String publicId() {
       return isNull ? "null" : id;
     }
   }
 
-  final TreeMap<String, List<Kept>> keys = new TreeMap<>(BY_BYTES);
+  public final TreeMap<String, List<Kept>> keys = new TreeMap<>(BY_BYTES);
   private final House house;
   private final String session;
   private final String bucket;
   private final Random random;
   private @Nullable String versioning;
 
-  VersionModel(House house, String session, String bucket, Random random) {
+  public VersionModel(House house, String session, String bucket, Random random) {
     this.house = house;
     this.session = session;
     this.bucket = bucket;
     this.random = random;
   }
 
-  static long strayRows(House house) {
+  public static long strayRows(House house) {
     return house.sql(STRAY);
   }
 
-  void set(String word) {
+  public void set(String word) {
     house.ask(CHANGE_BUCKET, new ChangeBucket(bucket, null, null, null, null, null, word));
     versioning = word;
   }
 
-  void put(String key) {
+  public void put(String key) {
     var committed = house.put(session, bucket, key);
     add(key, new Kept(committed.versionId(), false, !"Enabled".equals(versioning)));
   }
@@ -85,25 +85,26 @@ final class VersionModel {
   }
 
   /// Some keys, some by a version that is or once was there, in one question.
-  void deleteSome(List<String> names) {
+  public void deleteSome(List<String> names) {
     var wishes = new ArrayList<DeleteKey>();
     for (int i = 0; i <= random.nextInt(3); i++) {
       var key = names.get(random.nextInt(names.size()));
-      wishes.add(new DeleteKey(key, random.nextInt(3) == 0 ? null : named(key), Condition.NONE));
+      wishes.add(
+          new DeleteKey(key, random.nextInt(3) == 0 ? null : named(key), WritePrecondition.NONE));
     }
-    var answers = house.ask(DELETE_OBJECTS, new DeleteObjects(bucket, wishes)).keys();
+    var responses = house.ask(DELETE_OBJECTS, new DeleteObjects(bucket, wishes)).keys();
     var marked = new ArrayList<String>();
     for (int i = 0; i < wishes.size(); i++) {
-      var wish = wishes.get(i);
-      var versions = keys.computeIfAbsent(wish.key(), _ -> new ArrayList<>());
-      if (wish.versionId() != null) {
-        versions.removeIf(kept -> kept.publicId().equals(wish.versionId()));
+      var request = wishes.get(i);
+      var versions = keys.computeIfAbsent(request.key(), _ -> new ArrayList<>());
+      if (request.versionId() != null) {
+        versions.removeIf(kept -> kept.publicId().equals(request.versionId()));
       } else if (versioning == null) {
         versions.clear();
-      } else if (!marked.contains(wish.key())) {
-        marked.add(wish.key());
-        var id = String.valueOf(answers.get(i).markerId());
-        add(wish.key(), new Kept(id, true, versioning.equals("Suspended")));
+      } else if (!marked.contains(request.key())) {
+        marked.add(request.key());
+        var id = String.valueOf(responses.get(i).markerId());
+        add(request.key(), new Kept(id, true, versioning.equals("Suspended")));
       }
     }
     keys.values().removeIf(List::isEmpty);

@@ -6,10 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.Json;
-import io.kintsugi.kernel.Payload;
-import io.kintsugi.kernel.Topic;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.bus.InlineBytes;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.Topic;
 import java.lang.reflect.Field;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.RecordComponent;
@@ -44,7 +45,9 @@ class ContractTest {
     for (var type : TYPES) {
       if (type.isRecord()) {
         var sent = (Record) value(type, random);
-        assertThat(Json.decode(Json.encode(sent), type)).as(type.getSimpleName()).isEqualTo(sent);
+        assertThat(JsonCodec.decode(JsonCodec.encode(sent), type))
+            .as(type.getSimpleName())
+            .isEqualTo(sent);
       }
     }
   }
@@ -75,7 +78,7 @@ class ContractTest {
             || List.of(
                     String.class,
                     Instant.class,
-                    Payload.class,
+                    InlineBytes.class,
                     Long.class,
                     Integer.class,
                     Double.class,
@@ -108,7 +111,7 @@ class ContractTest {
     var seen = new TreeMap<String, String>();
     for (var field : addresses()) {
       var address = address(field);
-      var kind = field.getType() == Call.class ? "call" : "event";
+      var kind = field.getType() == RpcMethod.class ? "call" : "event";
       assertThat(address).matches("[a-z0-9]+\\." + kind + "\\.[a-z0-9-]+\\.v[0-9]+");
       assertThat(seen.put(address, field.toString())).as(address).isNull();
     }
@@ -136,7 +139,7 @@ class ContractTest {
     var fields = new ArrayList<Field>();
     for (var type : TYPES) {
       for (var field : type.getDeclaredFields()) {
-        if (field.getType() == Call.class || field.getType() == Topic.class) {
+        if (field.getType() == RpcMethod.class || field.getType() == Topic.class) {
           fields.add(field);
         }
       }
@@ -146,7 +149,7 @@ class ContractTest {
 
   private static String address(Field field) throws ReflectiveOperationException {
     var value = field.get(null);
-    return value instanceof Call<?, ?> call ? call.address() : ((Topic<?>) value).address();
+    return value instanceof RpcMethod<?, ?> call ? call.address() : ((Topic<?>) value).address();
   }
 
   private static Object value(Type type, Random random) {
@@ -157,8 +160,8 @@ class ContractTest {
           : Map.of("a-key", value(arguments[1], random));
     }
     var c = (Class<?>) type;
-    if (c == Layout.class) {
-      return new Layout(1 + random.nextInt(16), random.nextInt(9));
+    if (c == ErasureLayout.class) {
+      return new ErasureLayout(1 + random.nextInt(16), random.nextInt(9));
     }
     if (c.isRecord()) {
       return record(c, random);
@@ -173,7 +176,7 @@ class ContractTest {
       case "double", "Double" -> random.nextInt(1000) / 8.0;
       case "boolean", "Boolean" -> random.nextBoolean();
       case "Instant" -> Instant.ofEpochMilli(random.nextInt(Integer.MAX_VALUE));
-      case "Payload" -> Payload.of(Integer.toString(random.nextInt()).getBytes(UTF_8));
+      case "Payload" -> InlineBytes.of(Integer.toString(random.nextInt()).getBytes(UTF_8));
       case "String" -> "text \"ü\u0000\uD83D\uDE00 " + random.nextInt();
       default -> throw new AssertionError("no values for " + c);
     };

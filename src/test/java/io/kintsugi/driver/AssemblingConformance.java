@@ -2,7 +2,8 @@ package io.kintsugi.driver;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.driver.Driver.Copying;
+import io.kintsugi.driver.StorageDriver.Copying;
+import io.kintsugi.driver.s3.S3Driver;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
@@ -15,13 +16,13 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// What every [Driver] promises of files that are put together of others (B10).
-abstract class AssemblingConformance extends ListingConformance {
+/// What every [StorageDriver] promises of files that are put together of others (B10).
+public abstract class AssemblingConformance extends ListingConformance {
   private static final int MEBI = 1 << 20;
   private static final int BASE_BYTES = 12 * MEBI;
 
   /// Whether this kind copies ranges by itself.
-  boolean copiesRanges() {
+  public boolean copiesRanges() {
     return true;
   }
 
@@ -39,7 +40,7 @@ abstract class AssemblingConformance extends ListingConformance {
   private byte[] plantBase() throws DriverException {
     var base = random(1, BASE_BYTES);
     driver.createRoot();
-    driver.createFolder("docs");
+    driver.createDirectory("docs");
     try (var file = driver.createReplacing("docs/x", base.length)) {
       file.write(ByteBuffer.wrap(base));
       file.publish();
@@ -54,7 +55,7 @@ abstract class AssemblingConformance extends ListingConformance {
     }
   }
 
-  private static byte[] content(Driver.Reading file, int length) throws DriverException {
+  private static byte[] content(StorageDriver.Reading file, int length) throws DriverException {
     var bytes = ByteBuffer.allocate(length);
     assertThat(file.read(bytes, 0)).isEqualTo(length);
     return bytes.array();
@@ -104,12 +105,12 @@ abstract class AssemblingConformance extends ListingConformance {
       file.publish();
       assertPublished(file, length);
     }
-    driver.flushFolder("docs");
+    driver.flushDirectory("docs");
     assertThat(Arrays.equals(content("docs/x", length), expected.array())).isTrue();
     assertThat(driver.list("docs")).containsExactly("x");
   }
 
-  private void assertShown(Driver.Assembling file, byte[] expected) throws DriverException {
+  private void assertShown(StorageDriver.Assembling file, byte[] expected) throws DriverException {
     try (var shown = file.written()) {
       assertThat(shown != null).isEqualTo(showsUnpublished());
       if (shown != null) {
@@ -119,7 +120,7 @@ abstract class AssemblingConformance extends ListingConformance {
     }
   }
 
-  private void assertPublished(Driver.Assembling file, long length) throws DriverException {
+  private void assertPublished(StorageDriver.Assembling file, long length) throws DriverException {
     var told = file.published();
     assertThat(told).isNotNull().isEqualTo(driver.stat("docs/x"));
     assertThat(driver.stat("docs/x").sizeBytes()).isEqualTo(length);
@@ -135,7 +136,7 @@ abstract class AssemblingConformance extends ListingConformance {
   @DisplayName("a file bears the time that it is told to; in a bucket that of its writing")
   void aFileBearsTheTimeThatItIsToldTo() throws Exception {
     driver.createRoot();
-    driver.createFolder("docs");
+    driver.createDirectory("docs");
     var time = Instant.parse("2020-02-03T04:05:06.789012345Z");
     try (var file = driver.createReplacing("docs/x", 5)) {
       file.write(bytes("hello"));
@@ -189,11 +190,11 @@ abstract class AssemblingConformance extends ListingConformance {
     }
     try (var file = driver.createAssembling("docs/y", null, 10)) {
       file.write(ByteBuffer.allocate(10));
-      assertFault(Fault.Io.class, () -> file.copy(0, 1));
+      assertFault(DriverError.Io.class, () -> file.copy(0, 1));
     }
     assertThat(Arrays.equals(content("docs/x", base.length), base)).isTrue();
     assertThat(driver.list("docs")).containsExactly("x");
-    assertFault(Fault.NotFound.class, () -> driver.createAssembling("docs/z", "docs/no", 1));
+    assertFault(DriverError.NotFound.class, () -> driver.createAssembling("docs/z", "docs/no", 1));
     assertThat(driver.list("docs")).containsExactly("x");
   }
 
@@ -213,7 +214,7 @@ abstract class AssemblingConformance extends ListingConformance {
         }
       }
     } catch (DriverException e) {
-      assertThat(e.fault()).isNotInstanceOf(Fault.Disconnected.class);
+      assertThat(e.fault()).isNotInstanceOf(DriverError.Disconnected.class);
     }
     assertThat(Arrays.equals(content("docs/x", base.length), base)).isTrue();
   }
@@ -241,7 +242,7 @@ abstract class AssemblingConformance extends ListingConformance {
   }
 
   private int swept(Instant before) throws DriverException {
-    return Leftovers.sweep(driver, before, Set.of(), _ -> false);
+    return TempFileCleanup.sweep(driver, before, Set.of(), _ -> false);
   }
 
   @Test
@@ -274,10 +275,10 @@ abstract class AssemblingConformance extends ListingConformance {
   }
 
   /// As another process would have it.
-  abstract Driver newDriverOfTheSameRoot() throws Exception;
+  public abstract StorageDriver newDriverOfTheSameRoot() throws Exception;
 
   /// The same root, and parts of five mebibytes where what is long goes in parts.
-  Driver newDriverOfSmallParts() throws Exception {
+  StorageDriver newDriverOfSmallParts() throws Exception {
     return newDriverOfTheSameRoot();
   }
 }

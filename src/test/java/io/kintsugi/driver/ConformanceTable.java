@@ -26,7 +26,7 @@ import org.junit.jupiter.api.extension.TestWatcher;
 /// row for each test that all of them share, a column for each driver. Suites of several runs add
 /// up.
 final class ConformanceTable implements TestWatcher, AfterAllCallback {
-  private static final Path FOLDER = Path.of("target", "conformance");
+  private static final Path DIRECTORY = Path.of("target", "conformance");
   private static final Path TABLE = Path.of("target", "conformance.md");
 
   private final Map<String, String> found = new ConcurrentHashMap<>();
@@ -64,20 +64,20 @@ final class ConformanceTable implements TestWatcher, AfterAllCallback {
   @Override
   public void afterAll(ExtensionContext context) throws IOException {
     var driver = context.getRequiredTestClass().getSimpleName().replaceAll("(IT|Test)$", "");
-    Files.createDirectories(FOLDER);
+    Files.createDirectories(DIRECTORY);
     var lines = new ArrayList<String>();
     new TreeMap<>(found).forEach((promise, word) -> lines.add(promise + "\t" + word));
     // Another JVM of the same build may write it just now.
-    try (var lock = FileChannel.open(FOLDER.resolve("lock"), CREATE, WRITE)) {
+    try (var lock = FileChannel.open(DIRECTORY.resolve("lock"), CREATE, WRITE)) {
       lock.lock();
-      Files.write(FOLDER.resolve(driver + ".tsv"), lines);
+      Files.write(DIRECTORY.resolve(driver + ".tsv"), lines);
       Files.write(TABLE, table());
     }
   }
 
   private static List<String> table() throws IOException {
     var drivers = new TreeMap<String, Map<String, String>>();
-    try (var files = Files.newDirectoryStream(FOLDER, "*.tsv")) {
+    try (var files = Files.newDirectoryStream(DIRECTORY, "*.tsv")) {
       for (var file : files) {
         var words = new TreeMap<String, String>();
         for (var line : Files.readAllLines(file)) {

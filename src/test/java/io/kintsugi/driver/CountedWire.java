@@ -1,5 +1,6 @@
 package io.kintsugi.driver;
 
+import io.kintsugi.driver.support.Closeables;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -75,7 +76,7 @@ public final class CountedWire implements AutoCloseable {
 
   @Override
   public void close() {
-    Closing.quietly(server);
-    open.forEach(Closing::quietly);
+    Closeables.quietly(server);
+    open.forEach(Closeables::quietly);
   }
 }

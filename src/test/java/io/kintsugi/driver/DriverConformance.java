@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.driver.watch.DirectoryWatchers;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
@@ -29,19 +30,19 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/// What every [Driver] promises (B1). Each kind has a subclass that says how one is made.
-abstract class DriverConformance extends AssemblingConformance {
+/// What every [StorageDriver] promises (B1). Each kind has a subclass that says how one is made.
+public abstract class DriverConformance extends AssemblingConformance {
   /// Whether this kind can let a file grow.
-  abstract boolean canAppend();
+  public abstract boolean canAppend();
 
   @Test
   void aRootThatIsNotThereIsNotFoundAndNothingMakesItInPassing() throws Exception {
-    assertFault(Fault.NotFound.class, () -> driver.identity());
-    assertFault(Fault.NotFound.class, () -> driver.list(""));
-    assertFault(Fault.NotFound.class, () -> driver.createNew("objects/0a1/x"));
-    assertFault(Fault.NotFound.class, () -> driver.createFolder("objects"));
-    assertFault(Fault.NotFound.class, () -> driver.createSmall("marker", new byte[] {1}));
-    assertFault(Fault.NotFound.class, () -> driver.identity());
+    assertFault(DriverError.NotFound.class, () -> driver.identity());
+    assertFault(DriverError.NotFound.class, () -> driver.list(""));
+    assertFault(DriverError.NotFound.class, () -> driver.createNew("objects/0a1/x"));
+    assertFault(DriverError.NotFound.class, () -> driver.createDirectory("objects"));
+    assertFault(DriverError.NotFound.class, () -> driver.createSmall("marker", new byte[] {1}));
+    assertFault(DriverError.NotFound.class, () -> driver.identity());
   }
 
   @Test
@@ -57,7 +58,7 @@ abstract class DriverConformance extends AssemblingConformance {
   @Test
   void whatIsWrittenInPiecesIsReadAtAnyPosition() throws Exception {
     driver.createRoot();
-    driver.createFolder("objects");
+    driver.createDirectory("objects");
     write("objects/0a1/x", "hello ", "world");
     try (var file = driver.openRead("objects/0a1/x")) {
       assertThat(file.sizeBytes()).isEqualTo(11);
@@ -75,7 +76,7 @@ abstract class DriverConformance extends AssemblingConformance {
   @Test
   void aBufferThatWasWrittenMayBeFilledAnewAtOnce() throws Exception {
     driver.createRoot();
-    driver.createFolder("objects");
+    driver.createDirectory("objects");
     var block = new byte[256 * 1024];
     var all = new byte[4 * block.length];
     new Random(3).nextBytes(all);
@@ -95,30 +96,31 @@ abstract class DriverConformance extends AssemblingConformance {
   @Test
   void aNameIsWrittenOnce() throws Exception {
     driver.createRoot();
-    driver.createFolder("objects");
+    driver.createDirectory("objects");
     write("objects/0a1/x", "first");
-    assertFault(Fault.Exists.class, () -> write("objects/0a1/x", "second"));
-    assertFault(Fault.Exists.class, () -> driver.createSmall("objects/0a1/x", new byte[] {1}));
+    assertFault(DriverError.Exists.class, () -> write("objects/0a1/x", "second"));
+    assertFault(
+        DriverError.Exists.class, () -> driver.createSmall("objects/0a1/x", new byte[] {1}));
     assertThat(driver.readSmall("objects/0a1/x", 100)).isEqualTo("first".getBytes(UTF_8));
   }
 
   @Test
   void onlyTheLastFolderOfANewNameIsMade() throws Exception {
     driver.createRoot();
-    assertFault(Fault.NotFound.class, () -> driver.createNew("objects/0a1/x"));
+    assertFault(DriverError.NotFound.class, () -> driver.createNew("objects/0a1/x"));
     assertThat(driver.list("")).isEmpty();
   }
 
   @Test
   void whatIsNotThereIsNotFound() throws Exception {
     driver.createRoot();
-    driver.createFolder("objects");
-    assertFault(Fault.NotFound.class, () -> driver.openRead("objects/0a1/x"));
-    assertFault(Fault.NotFound.class, () -> driver.sizeOf("objects/0a1/x"));
-    assertFault(Fault.NotFound.class, () -> driver.list("objects/0a1"));
-    assertFault(Fault.NotFound.class, () -> driver.readSmall("marker", 10));
-    assertFault(Fault.NotFound.class, () -> driver.rewriteSmall("marker", new byte[] {1}));
-    assertFault(Fault.NotFound.class, () -> driver.flushFolder("objects/0a1"));
+    driver.createDirectory("objects");
+    assertFault(DriverError.NotFound.class, () -> driver.openRead("objects/0a1/x"));
+    assertFault(DriverError.NotFound.class, () -> driver.sizeOf("objects/0a1/x"));
+    assertFault(DriverError.NotFound.class, () -> driver.list("objects/0a1"));
+    assertFault(DriverError.NotFound.class, () -> driver.readSmall("marker", 10));
+    assertFault(DriverError.NotFound.class, () -> driver.rewriteSmall("marker", new byte[] {1}));
+    assertFault(DriverError.NotFound.class, () -> driver.flushDirectory("objects/0a1"));
   }
 
   @Test
@@ -133,12 +135,12 @@ abstract class DriverConformance extends AssemblingConformance {
   @Test
   void aRemovedNameIsGoneAndRemovingItAgainIsNoError() throws Exception {
     driver.createRoot();
-    driver.createFolder("objects");
+    driver.createDirectory("objects");
     write("objects/0a1/x", "x");
     write("objects/0a1/y", "y");
     driver.remove("objects/0a1/x");
     driver.remove("objects/0a1/x");
-    driver.flushFolder("objects/0a1");
+    driver.flushDirectory("objects/0a1");
     assertThat(driver.list("objects/0a1")).containsExactly("y");
     driver.remove("objects/0a2/never");
   }
@@ -146,18 +148,18 @@ abstract class DriverConformance extends AssemblingConformance {
   @Test
   void aMovedFileIsUnderItsNewNameAloneAndNothingIsReplaced() throws Exception {
     driver.createRoot();
-    driver.createFolder("objects");
+    driver.createDirectory("objects");
     write("objects/0a1/x", "x");
     driver.move("objects/0a1/x", "quarantine/x");
-    driver.flushFolder("quarantine");
-    driver.flushFolder("objects/0a1");
+    driver.flushDirectory("quarantine");
+    driver.flushDirectory("objects/0a1");
     assertThat(driver.list("objects/0a1")).isEmpty();
     assertThat(driver.readSmall("quarantine/x", 10)).isEqualTo("x".getBytes(UTF_8));
 
     write("objects/0a1/x", "another");
-    assertFault(Fault.Exists.class, () -> driver.move("objects/0a1/x", "quarantine/x"));
+    assertFault(DriverError.Exists.class, () -> driver.move("objects/0a1/x", "quarantine/x"));
     assertThat(driver.readSmall("quarantine/x", 10)).isEqualTo("x".getBytes(UTF_8));
-    assertFault(Fault.NotFound.class, () -> driver.move("objects/0a1/z", "quarantine/z"));
+    assertFault(DriverError.NotFound.class, () -> driver.move("objects/0a1/z", "quarantine/z"));
     assertThat(driver.list("quarantine")).containsExactly("x");
   }
 
@@ -184,7 +186,7 @@ abstract class DriverConformance extends AssemblingConformance {
   @Test
   void whatIsReadPastTheCacheIsTheSameAtAnyPosition() throws Exception {
     driver.createRoot();
-    driver.createFolder("objects");
+    driver.createDirectory("objects");
     var content = new byte[3_000_001];
     new Random(1).nextBytes(content);
     try (var file = driver.createNew("objects/0a1/x")) {
@@ -205,13 +207,13 @@ abstract class DriverConformance extends AssemblingConformance {
       assertThat(bytesOf(file, content.length, 10)).isEmpty();
       assertThat(bytesOf(file, 2L * content.length, 10)).isEmpty();
     }
-    assertFault(Fault.NotFound.class, () -> driver.openUncached("objects/0a1/y"));
+    assertFault(DriverError.NotFound.class, () -> driver.openUncached("objects/0a1/y"));
   }
 
   @Test
   void whatIsExpectedIsReadAheadAndIsTheSameInPiecesOfAnySize() throws Exception {
     driver.createRoot();
-    driver.createFolder("objects");
+    driver.createDirectory("objects");
     var content = new byte[5_000_001];
     new Random(2).nextBytes(content);
     try (var file = driver.createNew("objects/0a1/x", content.length)) {
@@ -243,12 +245,14 @@ abstract class DriverConformance extends AssemblingConformance {
   @Test
   void whatOthersDoIsToldByAWatchOfWhichNothingStays() throws Exception {
     driver.createRoot();
-    driver.createFolder("docs");
+    driver.createDirectory("docs");
     driver.createSmall("docs/kept", bytes("kept").array());
     driver.createSmall("docs/changed", bytes("before").array());
     driver.createSmall("docs/gone", bytes("gone").array());
-    var told = new LinkedBlockingQueue<Driver.Change>();
-    var watch = Watches.begin(driver, "docs", Duration.ofMillis(50), Watches.Told.ALL, told::add);
+    var told = new LinkedBlockingQueue<StorageDriver.Change>();
+    var watch =
+        DirectoryWatchers.begin(
+            driver, "docs", Duration.ofMillis(50), DirectoryWatchers.Told.ALL, told::add);
     try {
       // Only what comes after the first look is told.
       for (int i = 0; isBlind(told); i++) {
@@ -258,14 +262,14 @@ abstract class DriverConformance extends AssemblingConformance {
       driver.remove("docs/gone");
       driver.rewriteSmall("docs/changed", bytes("and after").array());
       var wanted =
-          new HashSet<Driver.Change>(
+          new HashSet<StorageDriver.Change>(
               List.of(
-                  new Driver.Change.Vanished("docs/gone"),
-                  new Driver.Change.Appeared("docs/changed", false)));
+                  new StorageDriver.Change.Vanished("docs/gone"),
+                  new StorageDriver.Change.Appeared("docs/changed", false)));
       while (!wanted.isEmpty()) {
         wanted.remove(Objects.requireNonNull(told.poll(30, TimeUnit.SECONDS), "nothing came"));
       }
-      assertThat(told).doesNotContain(new Driver.Change.Appeared("docs/kept", false));
+      assertThat(told).doesNotContain(new StorageDriver.Change.Appeared("docs/kept", false));
     } finally {
       watch.close();
     }
@@ -279,11 +283,13 @@ abstract class DriverConformance extends AssemblingConformance {
   }
 
   /// False once one of the new files was told.
-  private static boolean isBlind(BlockingQueue<Driver.Change> told) throws InterruptedException {
+  private static boolean isBlind(BlockingQueue<StorageDriver.Change> told)
+      throws InterruptedException {
     for (var next = told.poll(300, TimeUnit.MILLISECONDS);
         next != null;
         next = told.poll(300, TimeUnit.MILLISECONDS)) {
-      if (next instanceof Driver.Change.Appeared(var path, _) && path.startsWith("docs/new")) {
+      if (next instanceof StorageDriver.Change.Appeared(var path, _)
+          && path.startsWith("docs/new")) {
         return false;
       }
     }
@@ -314,8 +320,8 @@ abstract class DriverConformance extends AssemblingConformance {
   @Test
   void whatADeadProcessNeverPublishedIsSweptOnceItIsOld() throws Exception {
     driver.createRoot();
-    driver.createFolder("docs");
-    driver.createFolder("apart");
+    driver.createDirectory("docs");
+    driver.createDirectory("apart");
     write("docs/x", "x");
     var stale = List.of("docs/.kintsugi-0123.part", "apart/.kintsugi-0123.part");
     if (onDisk() != null) {
@@ -326,8 +332,8 @@ abstract class DriverConformance extends AssemblingConformance {
     }
     var now = Instant.now();
     var apart = Set.of("apart");
-    assertThat(Leftovers.sweep(driver, now.minusSeconds(3600), apart, _ -> true)).isZero();
-    int swept = Leftovers.sweep(driver, now.plusSeconds(3600), apart, _ -> true);
+    assertThat(TempFileCleanup.sweep(driver, now.minusSeconds(3600), apart, _ -> true)).isZero();
+    int swept = TempFileCleanup.sweep(driver, now.plusSeconds(3600), apart, _ -> true);
     if (onDisk() != null) {
       assertThat(swept).isEqualTo(1);
       assertThat(driver.list("docs")).containsExactlyInAnyOrder("x", ".kintsugi-of-somebody-else");
@@ -339,22 +345,22 @@ abstract class DriverConformance extends AssemblingConformance {
   @Test
   void aFolderIsMadeOnceAndMayBeAskedForAgain() throws Exception {
     driver.createRoot();
-    driver.createFolder("objects");
-    driver.createFolder("objects");
-    driver.flushFolder("objects");
-    driver.flushFolder("");
+    driver.createDirectory("objects");
+    driver.createDirectory("objects");
+    driver.flushDirectory("objects");
+    driver.flushDirectory("");
     assertThat(driver.list("")).containsExactly("objects");
   }
 
   @Test
   void aFolderIsTakenAwayOnlyIfNothingLiesInIt() throws Exception {
     driver.createRoot();
-    driver.createFolder("folder");
+    driver.createDirectory("folder");
     write("folder/file", "x");
-    assertThatThrownBy(() -> driver.removeFolder("folder")).isInstanceOf(DriverException.class);
+    assertThatThrownBy(() -> driver.removeDirectory("folder")).isInstanceOf(DriverException.class);
     assertThat(text("folder/file")).isEqualTo("x");
     driver.remove("folder/file");
-    driver.removeFolder("folder");
+    driver.removeDirectory("folder");
     write("folder", "a file may bear its name");
     assertThat(driver.list("")).containsExactly("folder");
   }
@@ -378,11 +384,11 @@ abstract class DriverConformance extends AssemblingConformance {
         assertThat(read(reader, 0, 11)).isEqualTo("hello world");
         assertThat(read(reader, 11, 12)).isEqualTo("\0".repeat(9) + "far");
       }
-      assertFault(Fault.Exists.class, () -> driver.createAppending("packs/x"));
+      assertFault(DriverError.Exists.class, () -> driver.createAppending("packs/x"));
     }
     assertThat(driver.sizeOf("packs/x")).isEqualTo(23);
-    assertFault(Fault.NotFound.class, () -> driver.createAppending("a/b/x"));
-    driver.flushFolder("packs");
+    assertFault(DriverError.NotFound.class, () -> driver.createAppending("a/b/x"));
+    driver.flushDirectory("packs");
     try (var pack = driver.createAppending("packs/y")) {
       pack.write(bytes("far"), (1L << 32) + 7);
       pack.flush();
@@ -396,7 +402,7 @@ abstract class DriverConformance extends AssemblingConformance {
   @Test
   void manyThreadsReadOneOpenFile() throws Exception {
     driver.createRoot();
-    driver.createFolder("objects");
+    driver.createDirectory("objects");
     write("objects/0a1/x", "0123456789".repeat(1000));
     try (var file = driver.openRead("objects/0a1/x");
         var threads = Executors.newFixedThreadPool(4)) {
@@ -414,7 +420,7 @@ abstract class DriverConformance extends AssemblingConformance {
   @Test
   void whatReplacesAFileIsSeenWholeAndOnlyOnceItIsPublished() throws Exception {
     driver.createRoot();
-    driver.createFolder("docs");
+    driver.createDirectory("docs");
     write("docs/x", "old");
     try (var file = driver.createReplacing("docs/x", 10)) {
       file.write(bytes("hello"));
@@ -425,7 +431,7 @@ abstract class DriverConformance extends AssemblingConformance {
       file.publish();
       assertThat(text("docs/x")).isEqualTo("helloworld");
     }
-    driver.flushFolder("docs");
+    driver.flushDirectory("docs");
     assertThat(text("docs/x")).isEqualTo("helloworld");
     assertThat(driver.list("docs")).containsExactly("x");
   }
@@ -442,13 +448,13 @@ abstract class DriverConformance extends AssemblingConformance {
     }
     assertThat(driver.sizeOf("docs/x")).isZero();
     assertThat(text("docs/y")).isEqualTo("y");
-    assertFault(Fault.NotFound.class, () -> driver.createReplacing("no/where/x", 1));
+    assertFault(DriverError.NotFound.class, () -> driver.createReplacing("no/where/x", 1));
   }
 
   @Test
   void whatWasNotPublishedLeavesNothingBehind() throws Exception {
     driver.createRoot();
-    driver.createFolder("docs");
+    driver.createDirectory("docs");
     write("docs/x", "old");
     try (var file = driver.createReplacing("docs/x", 3)) {
       file.write(bytes("new"));
@@ -464,10 +470,10 @@ abstract class DriverConformance extends AssemblingConformance {
   @Test
   void aFolderIsNotReplacedByAFile() throws Exception {
     driver.createRoot();
-    driver.createFolder("docs");
+    driver.createDirectory("docs");
     write("docs/x", "x");
     assertFault(
-        Fault.Exists.class,
+        DriverError.Exists.class,
         () -> {
           try (var file = driver.createReplacing("docs", 3)) {
             file.write(bytes("new"));
@@ -526,13 +532,13 @@ abstract class DriverConformance extends AssemblingConformance {
           .cause()
           .asInstanceOf(type(DriverException.class))
           .extracting(DriverException::fault)
-          .isInstanceOf(Fault.Disconnected.class);
+          .isInstanceOf(DriverError.Disconnected.class);
     }
-    assertFault(Fault.Disconnected.class, () -> driver.identity());
-    assertFault(Fault.Disconnected.class, () -> driver.openRead("x"));
-    assertFault(Fault.Disconnected.class, () -> driver.createNew("y"));
-    assertFault(Fault.Disconnected.class, () -> driver.list("", "", 10));
-    assertFault(Fault.Disconnected.class, () -> driver.space());
+    assertFault(DriverError.Disconnected.class, () -> driver.identity());
+    assertFault(DriverError.Disconnected.class, () -> driver.openRead("x"));
+    assertFault(DriverError.Disconnected.class, () -> driver.createNew("y"));
+    assertFault(DriverError.Disconnected.class, () -> driver.list("", "", 10));
+    assertFault(DriverError.Disconnected.class, () -> driver.space());
   }
 
   @Test
@@ -561,7 +567,8 @@ abstract class DriverConformance extends AssemblingConformance {
   }
 
   /// Reads on and counts the letters m.
-  private static long marks(Driver.Reading file, long from, long end) throws DriverException {
+  private static long marks(StorageDriver.Reading file, long from, long end)
+      throws DriverException {
     var piece = ByteBuffer.allocate(1 << 20);
     long count = 0;
     long least = usedHeap();
@@ -598,7 +605,7 @@ abstract class DriverConformance extends AssemblingConformance {
     return new String(driver.readSmall(name, 100_000), UTF_8);
   }
 
-  private static byte[] bytesOf(Driver.Reading file, long position, int length)
+  private static byte[] bytesOf(StorageDriver.Reading file, long position, int length)
       throws DriverException {
     var target = ByteBuffer.allocate(length);
     int read = file.read(target, position);

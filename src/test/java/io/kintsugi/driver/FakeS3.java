@@ -1,6 +1,8 @@
 package io.kintsugi.driver;
 
-import io.kintsugi.kernel.Secret;
+import io.kintsugi.core.Secret;
+import io.kintsugi.driver.s3.client.S3ClientRequest;
+import io.kintsugi.driver.s3.client.S3DriverSettings;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -17,21 +19,21 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Predicate;
 
 /// A little of S3 in this process, for answers that no real server gives when it is asked to.
-final class FakeS3 implements AutoCloseable {
-  static final String ACCESS_KEY = "AKIDTELLNOBODY";
-  static final String SECRET_KEY = "ThisIsTheSecretThatNobodyMaySee";
+public final class FakeS3 implements AutoCloseable {
+  public static final String ACCESS_KEY = "AKIDTELLNOBODY";
+  public static final String SECRET_KEY = "ThisIsTheSecretThatNobodyMaySee";
 
   /// What was asked: method, path and query.
-  final List<String> asked = new CopyOnWriteArrayList<>();
+  public final List<String> asked = new CopyOnWriteArrayList<>();
 
-  final Map<String, Buffer> objects = new ConcurrentSkipListMap<>();
+  public final Map<String, Buffer> objects = new ConcurrentSkipListMap<>();
 
   /// Answers in place of this server where it says true.
-  volatile Predicate<HttpServerRequest> first = _ -> false;
+  public volatile Predicate<HttpServerRequest> first = _ -> false;
 
   private final HttpServer server;
 
-  FakeS3(Vertx vertx) {
+  public FakeS3(Vertx vertx) {
     server =
         vertx
             .createHttpServer(new HttpServerOptions().setHost("127.0.0.1").setPort(0))
@@ -41,19 +43,20 @@ final class FakeS3 implements AutoCloseable {
     objects.put("p/objects/.kintsugi", Buffer.buffer());
   }
 
-  static <T> T await(Future<T> future) {
+  public static <T> T await(Future<T> future) {
     return future.toCompletionStage().toCompletableFuture().join();
   }
 
-  URI endpoint() {
+  public URI endpoint() {
     return URI.create("http://127.0.0.1:" + server.actualPort());
   }
 
-  S3Settings settings() {
-    return S3Settings.of(endpoint(), "b", "p/", new Secret(ACCESS_KEY), new Secret(SECRET_KEY));
+  public S3DriverSettings settings() {
+    return S3DriverSettings.of(
+        endpoint(), "b", "p/", new Secret(ACCESS_KEY), new Secret(SECRET_KEY));
   }
 
-  static void answer(HttpServerRequest request, int status, String body) {
+  public static void answer(HttpServerRequest request, int status, String body) {
     var response = request.response().setStatusCode(status);
     response.putHeader("content-type", "application/xml").putHeader("x-amz-request-id", "1");
     if (request.method().name().equals("HEAD")) {
@@ -63,7 +66,7 @@ final class FakeS3 implements AutoCloseable {
     }
   }
 
-  static void error(HttpServerRequest request, int status, String code) {
+  public static void error(HttpServerRequest request, int status, String code) {
     answer(
         request,
         status,
@@ -126,8 +129,10 @@ final class FakeS3 implements AutoCloseable {
         });
   }
 
-  static String etag(Buffer content) {
-    return "\"" + HexFormat.of().formatHex(S3Request.digest("MD5", content.getBytes())) + "\"";
+  public static String etag(Buffer content) {
+    return "\""
+        + HexFormat.of().formatHex(S3ClientRequest.digest("MD5", content.getBytes()))
+        + "\"";
   }
 
   private void get(HttpServerRequest request, String key) {

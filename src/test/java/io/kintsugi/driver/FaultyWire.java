@@ -13,8 +13,8 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /// A way to a server of TCP that can be slow, torn, or swallow everything. It can be changed while
 /// connections are open.
-final class FaultyWire implements AutoCloseable {
-  enum Mood {
+public final class FaultyWire implements AutoCloseable {
+  public enum Mood {
     WELL,
     /// Every piece takes its time.
     SLOW,
@@ -42,7 +42,7 @@ final class FaultyWire implements AutoCloseable {
 
   private volatile Mood next = Mood.WELL;
 
-  FaultyWire(Vertx vertx, int port) {
+  public FaultyWire(Vertx vertx, int port) {
     this.vertx = vertx;
     this.port = port;
     server =
@@ -53,21 +53,21 @@ final class FaultyWire implements AutoCloseable {
     FakeS3.await(server.listen());
   }
 
-  URI endpoint() {
+  public URI endpoint() {
     return URI.create("http://127.0.0.1:" + server.actualPort());
   }
 
-  void is(Mood mood) {
+  public void is(Mood mood) {
     this.mood = mood;
   }
 
   /// Turns after so many bytes of answers.
-  void turns(Mood mood, long afterBytes) {
+  public void turns(Mood mood, long afterBytes) {
     next = mood;
     untilTurn.set(afterBytes);
   }
 
-  int connections() {
+  public int connections() {
     return open.size();
   }
 
@@ -89,15 +89,15 @@ final class FaultyWire implements AutoCloseable {
         });
   }
 
-  private void pass(NetSocket from, NetSocket to, Buffer bytes, boolean answer) {
-    if (answer && untilTurn.addAndGet(-bytes.length()) <= 0) {
+  private void pass(NetSocket from, NetSocket to, Buffer bytes, boolean response) {
+    if (response && untilTurn.addAndGet(-bytes.length()) <= 0) {
       mood = next;
     }
     switch (mood) {
       case WELL -> send(from, to, bytes);
       case SLOW -> later(from, to, bytes, SLOW_MILLIS);
       case TRICKLE -> {
-        if (answer) {
+        if (response) {
           trickle(from, to, bytes, 0);
         } else {
           send(from, to, bytes);

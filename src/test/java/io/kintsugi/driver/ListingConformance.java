@@ -6,8 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 import static org.assertj.core.api.InstanceOfAssertFactories.type;
 
-import io.kintsugi.driver.Driver.Entry;
-import io.kintsugi.driver.Driver.Kind;
+import io.kintsugi.driver.StorageDriver.Entry;
+import io.kintsugi.driver.StorageDriver.Kind;
+import io.kintsugi.driver.support.PathValidator;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,25 +25,25 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/// What every [Driver] promises about names: one, a page of them, a whole tree.
+/// What every [StorageDriver] promises about names: one, a page of them, a whole tree.
 @ExtendWith(ConformanceTable.class)
-abstract class ListingConformance {
+public abstract class ListingConformance {
   /// Names whose order goes wrong in one way or another: by kind, by UTF-16, by language.
   private static final List<String> FILES =
       List.of("a-b", "a.txt", "b", "a b", "\u00e9", "z", "\uff5e", "\ud834\udd1e", "zz", "Z");
 
-  private static final List<String> FOLDERS = List.of("a", "c", "zzz", "b-");
+  private static final List<String> DIRECTORIES = List.of("a", "c", "zzz", "b-");
 
-  Driver driver;
+  public StorageDriver driver;
 
   /// A driver on a root that does not exist yet.
-  abstract Driver newDriver() throws Exception;
+  public abstract StorageDriver newDriver() throws Exception;
 
   /// Where the root of the driver made last lies on a disk of this machine; null if on none.
-  abstract @Nullable Path onDisk();
+  public abstract @Nullable Path onDisk();
 
   /// Whether it sees that a link is none of the other kinds.
-  boolean tellsLinks() {
+  public boolean tellsLinks() {
     return onDisk() != null;
   }
 
@@ -67,14 +68,14 @@ abstract class ListingConformance {
     assertThat(Duration.between(file.modified(), Instant.now()).abs())
         .isLessThan(Duration.ofMinutes(10));
     assertThat(driver.stat("folder/file")).isEqualTo(file);
-    var folder = driver.stat("folder");
-    assertThat(folder.name()).isEqualTo("folder");
-    assertThat(folder.kind()).isEqualTo(Kind.FOLDER);
-    assertThat(folder.sizeBytes()).isZero();
+    var directory = driver.stat("folder");
+    assertThat(directory.name()).isEqualTo("folder");
+    assertThat(directory.kind()).isEqualTo(Kind.FOLDER);
+    assertThat(directory.sizeBytes()).isZero();
     assertThat(driver.stat("").kind()).isEqualTo(Kind.FOLDER);
     assertThat(driver.stat("").name()).isEmpty();
-    assertFault(Fault.NotFound.class, () -> driver.stat("folder/other"));
-    assertFault(Fault.NotFound.class, () -> driver.stat("other/file"));
+    assertFault(DriverError.NotFound.class, () -> driver.stat("folder/other"));
+    assertFault(DriverError.NotFound.class, () -> driver.stat("other/file"));
   }
 
   @Test
@@ -110,15 +111,15 @@ abstract class ListingConformance {
   @Test
   void aListingComesInPagesInTheOrderOfBytesWhateverTheirSize() throws Exception {
     driver.createRoot();
-    driver.createFolder("f");
+    driver.createDirectory("f");
     for (var name : FILES) {
       write("f/" + name, name);
     }
-    for (var name : FOLDERS) {
-      driver.createFolder("f/" + name);
+    for (var name : DIRECTORIES) {
+      driver.createDirectory("f/" + name);
     }
     var expected = new ArrayList<>(FILES);
-    FOLDERS.forEach(name -> expected.add(name + "/"));
+    DIRECTORIES.forEach(name -> expected.add(name + "/"));
     expected.sort((a, b) -> Arrays.compareUnsigned(a.getBytes(UTF_8), b.getBytes(UTF_8)));
     for (int limit : new int[] {1, 2, 5, 13, 14, 15, 1000}) {
       assertThat(pages("f", limit)).as("in pages of %d", limit).isEqualTo(expected);
@@ -132,14 +133,14 @@ abstract class ListingConformance {
     assertThat(driver.list("f", "\ud834\udd1e", 3).entries()).isEmpty();
     var sizes = driver.list("f", "", 1).entries().getFirst();
     assertThat(sizes.sizeBytes()).isEqualTo(1);
-    assertFault(Fault.NotFound.class, () -> driver.list("g", "", 10));
+    assertFault(DriverError.NotFound.class, () -> driver.list("g", "", 10));
   }
 
-  private List<String> pages(String folder, int limit) throws DriverException {
+  private List<String> pages(String directory, int limit) throws DriverException {
     var keys = new ArrayList<String>();
     var after = "";
     while (after != null) {
-      var page = driver.list(folder, after, limit);
+      var page = driver.list(directory, after, limit);
       assertThat(page.entries()).hasSizeLessThanOrEqualTo(limit);
       page.entries().forEach(entry -> keys.add(entry.key()));
       after = page.next();
@@ -161,29 +162,30 @@ abstract class ListingConformance {
   void aWalkIsTakenUpAfterAnyPathEvenOneThatIsGone() throws Exception {
     var expected = plantTree();
     for (int i = 0; i < expected.size(); i++) {
-      var rest = walk(new Walk(driver, "", expected.get(i), 2), 4);
+      var rest = walk(new DirectoryWalker(driver, "", expected.get(i), 2), 4);
       assertThat(rest).as("after %s", expected.get(i)).isEqualTo(tail(expected, i + 1));
     }
     driver.remove("t/a/y");
-    assertThat(walk(new Walk(driver, "", "t/a/y", 2), 4))
+    assertThat(walk(new DirectoryWalker(driver, "", "t/a/y", 2), 4))
         .isEqualTo(tail(expected, expected.indexOf("t/a/y") + 1));
-    assertThat(walk(new Walk(driver, "", "t/a/gone/deeper/x", 2), 4))
+    assertThat(walk(new DirectoryWalker(driver, "", "t/a/gone/deeper/x", 2), 4))
         .containsExactly("t/a/x", "t/b", "t/empty/", "u/", "u/x");
-    assertThat(walk(new Walk(driver, "t/a", "", 2), 4))
+    assertThat(walk(new DirectoryWalker(driver, "t/a", "", 2), 4))
         .containsExactly("t/a/deep/", "t/a/deep/er/", "t/a/deep/er/x", "t/a/x");
   }
 
   @Test
   void aWalkThatEndsInAFaultSaysSo() throws Exception {
     plantTree();
-    assertFault(Fault.NotFound.class, () -> new Walk(driver, "nowhere", "").next(10));
-    var walk = new Walk(driver, "", "", 2);
+    assertFault(
+        DriverError.NotFound.class, () -> new DirectoryWalker(driver, "nowhere", "").next(10));
+    var walk = new DirectoryWalker(driver, "", "", 2);
     var first = walk.next(3);
     assertThat(first.found()).hasSize(3);
     assertThat(first.end()).isFalse();
     driver.close();
     assertFault(
-        Fault.Disconnected.class,
+        DriverError.Disconnected.class,
         () -> {
           while (!walk.next(3).end()) {
             assertThat(walk).isNotNull();
@@ -194,8 +196,8 @@ abstract class ListingConformance {
   /// A small tree; answers its cursors in order.
   private List<String> plantTree() throws DriverException {
     driver.createRoot();
-    for (var folder : List.of("t", "t/a", "t/a/deep", "t/a/deep/er", "t/empty", "u")) {
-      driver.createFolder(folder);
+    for (var directory : List.of("t", "t/a", "t/a/deep", "t/a/deep/er", "t/empty", "u")) {
+      driver.createDirectory(directory);
     }
     for (var file : List.of("t/a/deep/er/x", "t/a/x", "t/a/y", "t/a-b", "t/a.b", "t/b", "u/x")) {
       write(file, "x");
@@ -221,10 +223,10 @@ abstract class ListingConformance {
   }
 
   private List<String> walk(int limit) throws DriverException {
-    return walk(new Walk(driver, "", ""), limit);
+    return walk(new DirectoryWalker(driver, "", ""), limit);
   }
 
-  private static List<String> walk(Walk walk, int limit) throws DriverException {
+  private static List<String> walk(DirectoryWalker walk, int limit) throws DriverException {
     var cursors = new ArrayList<String>();
     var batch = walk.next(limit);
     while (!batch.end()) {
@@ -237,27 +239,27 @@ abstract class ListingConformance {
     return cursors;
   }
 
-  static ByteBuffer bytes(String text) {
+  public static ByteBuffer bytes(String text) {
     return ByteBuffer.wrap(text.getBytes(UTF_8));
   }
 
-  void write(String name, String... pieces) throws DriverException {
+  public void write(String name, String... pieces) throws DriverException {
     try (var file = driver.createNew(name)) {
       for (var piece : pieces) {
         file.write(bytes(piece));
       }
       file.flush();
     }
-    driver.flushFolder(Segments.folder(name));
+    driver.flushDirectory(PathValidator.directory(name));
   }
 
-  static String read(Driver.Reading file, long position, int length) throws DriverException {
+  static String read(StorageDriver.Reading file, long position, int length) throws DriverException {
     var target = ByteBuffer.allocate(length);
     int read = file.read(target, position);
     return new String(target.array(), 0, read, UTF_8);
   }
 
-  static void assertFault(Class<? extends Fault> fault, ThrowingCallable work) {
+  public static void assertFault(Class<? extends DriverError> fault, ThrowingCallable work) {
     assertThatThrownBy(work)
         .asInstanceOf(type(DriverException.class))
         .extracting(DriverException::fault)

@@ -3,7 +3,11 @@ package io.kintsugi.driver;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.kernel.Secret;
+import io.kintsugi.core.Secret;
+import io.kintsugi.driver.s3.S3Driver;
+import io.kintsugi.driver.s3.client.S3ClientRequest;
+import io.kintsugi.driver.s3.client.S3DriverSettings;
+import io.kintsugi.driver.s3.client.S3HttpClient;
 import io.kintsugi.node.RunningNode;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpMethod;
@@ -30,8 +34,8 @@ class S3EdgeDriverIT extends DriverConformance {
   static void start() {
     vertx = Vertx.vertx();
     node = RunningNode.start(data);
-    var client = new S3Client(vertx, settings(""), Clock.systemUTC());
-    var made = FakeS3.await(client.send(S3Request.of(HttpMethod.PUT, "")));
+    var client = new S3HttpClient(vertx, settings(""), Clock.systemUTC());
+    var made = FakeS3.await(client.send(S3ClientRequest.of(HttpMethod.PUT, "")));
     assertThat(made.status()).isEqualTo(200);
     client.close();
   }
@@ -42,8 +46,8 @@ class S3EdgeDriverIT extends DriverConformance {
     FakeS3.await(vertx.close());
   }
 
-  private static S3Settings settings(String prefix) {
-    return S3Settings.of(
+  private static S3DriverSettings settings(String prefix) {
+    return S3DriverSettings.of(
         URI.create(node.s3Url()),
         S3Servers.BUCKET,
         prefix,
@@ -52,18 +56,18 @@ class S3EdgeDriverIT extends DriverConformance {
   }
 
   @Override
-  Driver newDriver() {
+  public StorageDriver newDriver() {
     root = "deep/down/" + ROOTS.incrementAndGet() + "/";
     return newDriverOfTheSameRoot();
   }
 
   @Override
-  Driver newDriverOfTheSameRoot() {
+  public StorageDriver newDriverOfTheSameRoot() {
     return new S3Driver(vertx, settings(root));
   }
 
   @Override
-  Driver newDriverOfSmallParts() {
+  StorageDriver newDriverOfSmallParts() {
     return new S3Driver(vertx, settings(root).withParts(5 << 20, 5 << 20));
   }
 
@@ -73,12 +77,12 @@ class S3EdgeDriverIT extends DriverConformance {
   }
 
   @Override
-  boolean canAppend() {
+  public boolean canAppend() {
     return false;
   }
 
   @Override
-  @Nullable Path onDisk() {
+  public @Nullable Path onDisk() {
     return null;
   }
 

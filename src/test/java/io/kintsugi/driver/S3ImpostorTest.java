@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
+import io.kintsugi.driver.s3.S3Driver;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerRequest;
@@ -51,7 +52,7 @@ class S3ImpostorTest {
     server.close();
   }
 
-  private static Fault faultOf(ThrowingCallable work) {
+  private static DriverError faultOf(ThrowingCallable work) {
     return catchThrowableOfType(DriverException.class, work).fault();
   }
 
@@ -117,12 +118,12 @@ class S3ImpostorTest {
     reject(request -> request.getHeader("range") != null);
     try (var file = driver.openRead("objects/0a1/x")) {
       var target = ByteBuffer.allocate(SMALL.length);
-      assertThat(faultOf(() -> file.read(target, 0))).isInstanceOf(Fault.Io.class);
+      assertThat(faultOf(() -> file.read(target, 0))).isInstanceOf(DriverError.Io.class);
       assertThat(target.position()).isZero();
     }
     reject(request -> request.method().name().equals("HEAD"));
-    assertThat(faultOf(() -> driver.sizeOf("objects/0a1/x"))).isInstanceOf(Fault.Io.class);
-    assertThat(faultOf(() -> driver.openRead("objects/0a1/x"))).isInstanceOf(Fault.Io.class);
+    assertThat(faultOf(() -> driver.sizeOf("objects/0a1/x"))).isInstanceOf(DriverError.Io.class);
+    assertThat(faultOf(() -> driver.openRead("objects/0a1/x"))).isInstanceOf(DriverError.Io.class);
   }
 
   @Test
@@ -138,7 +139,7 @@ class S3ImpostorTest {
                 .end(PAGE);
             return true;
           };
-      assertThat(faultOf(driver::identity)).isInstanceOf(Fault.Misconfigured.class);
+      assertThat(faultOf(driver::identity)).isInstanceOf(DriverError.Misconfigured.class);
       server.first = _ -> false;
       assertThat(driver.identity()).isNotNull();
       assertThat(portal.asked).isEmpty();
@@ -174,9 +175,9 @@ class S3ImpostorTest {
           FakeS3.answer(request, 404, "default backend - 404");
           return true;
         };
-    assertThat(faultOf(() -> driver.stat("x"))).isInstanceOf(Fault.NotFound.class);
+    assertThat(faultOf(() -> driver.stat("x"))).isInstanceOf(DriverError.NotFound.class);
     assertThat(faultOf(driver::identity))
         .as("asked after it")
-        .isInstanceOf(Fault.Misconfigured.class);
+        .isInstanceOf(DriverError.Misconfigured.class);
   }
 }

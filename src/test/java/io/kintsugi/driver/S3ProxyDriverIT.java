@@ -2,6 +2,7 @@ package io.kintsugi.driver;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.driver.s3.S3Driver;
 import io.vertx.core.Vertx;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -16,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// B1 on S3Proxy, which checks signatures and does what S3 does.
 class S3ProxyDriverIT extends DriverConformance {
   private static final AtomicInteger ROOTS = new AtomicInteger();
-  @TempDir private static Path folder;
+  @TempDir private static Path directory;
   private static S3Servers server;
   private static Vertx vertx;
   private String root = "";
@@ -24,7 +25,7 @@ class S3ProxyDriverIT extends DriverConformance {
   @BeforeAll
   static void start() throws Exception {
     vertx = Vertx.vertx();
-    server = S3Servers.proxy(folder);
+    server = S3Servers.proxy(directory);
   }
 
   @AfterAll
@@ -34,18 +35,18 @@ class S3ProxyDriverIT extends DriverConformance {
   }
 
   @Override
-  Driver newDriver() {
+  public StorageDriver newDriver() {
     root = "deep/down/" + ROOTS.incrementAndGet();
     return new S3Driver(vertx, server.settings(root + "/"));
   }
 
   @Override
-  Driver newDriverOfTheSameRoot() {
+  public StorageDriver newDriverOfTheSameRoot() {
     return new S3Driver(vertx, server.settings(root + "/"));
   }
 
   @Override
-  Driver newDriverOfSmallParts() {
+  StorageDriver newDriverOfSmallParts() {
     return new S3Driver(vertx, server.settings(root + "/").withParts(5 << 20, 5 << 20));
   }
 
@@ -55,12 +56,12 @@ class S3ProxyDriverIT extends DriverConformance {
   }
 
   @Override
-  boolean canAppend() {
+  public boolean canAppend() {
     return false;
   }
 
   @Override
-  @Nullable Path onDisk() {
+  public @Nullable Path onDisk() {
     return null;
   }
 
@@ -128,7 +129,7 @@ class S3ProxyDriverIT extends DriverConformance {
       theirs.flush();
     }
     assertThat(driver.sizeOf("theirs")).isEqualTo(12 << 20);
-    assertFault(Fault.NotFound.class, () -> driver.sizeOf("ours"));
+    assertFault(DriverError.NotFound.class, () -> driver.sizeOf("ours"));
     driver.remove("theirs");
   }
 

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.driver.s3.S3Driver;
 import io.vertx.core.Vertx;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -22,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// B1 on s3rver, which takes no notice of conditions and has tags of its own.
 class S3RverDriverIT extends DriverConformance {
   private static final AtomicInteger ROOTS = new AtomicInteger();
-  @TempDir private static Path folder;
+  @TempDir private static Path directory;
   private static S3Servers server;
   private static Vertx vertx;
   private String root = "";
@@ -30,7 +31,7 @@ class S3RverDriverIT extends DriverConformance {
   @BeforeAll
   static void start() throws Exception {
     vertx = Vertx.vertx();
-    server = S3Servers.sloppy(folder);
+    server = S3Servers.sloppy(directory);
   }
 
   @AfterAll
@@ -40,18 +41,18 @@ class S3RverDriverIT extends DriverConformance {
   }
 
   @Override
-  Driver newDriver() {
+  public StorageDriver newDriver() {
     root = "deep/down/" + ROOTS.incrementAndGet();
     return new S3Driver(vertx, server.settings(root + "/"));
   }
 
   @Override
-  Driver newDriverOfTheSameRoot() {
+  public StorageDriver newDriverOfTheSameRoot() {
     return new S3Driver(vertx, server.settings(root + "/"));
   }
 
   @Override
-  Driver newDriverOfSmallParts() {
+  StorageDriver newDriverOfSmallParts() {
     return new S3Driver(vertx, server.settings(root + "/").withParts(5 << 20, 5 << 20));
   }
 
@@ -61,17 +62,17 @@ class S3RverDriverIT extends DriverConformance {
   }
 
   @Override
-  boolean canAppend() {
+  public boolean canAppend() {
     return false;
   }
 
   @Override
-  boolean copiesRanges() {
+  public boolean copiesRanges() {
     return false;
   }
 
   @Override
-  @Nullable Path onDisk() {
+  public @Nullable Path onDisk() {
     return null;
   }
 
@@ -93,11 +94,11 @@ class S3RverDriverIT extends DriverConformance {
       file.write(ByteBuffer.wrap(content));
       file.publish();
     }
-    assertThat(driver.copying()).isInstanceOf(Driver.Copying.Within.class);
+    assertThat(driver.copying()).isInstanceOf(StorageDriver.Copying.Within.class);
     try (var file = driver.createAssembling("x", "x", content.length)) {
       assertThatThrownBy(() -> file.copy(0, content.length)).hasMessageContaining("501");
     }
-    assertThat(driver.copying()).isInstanceOf(Driver.Copying.Never.class);
+    assertThat(driver.copying()).isInstanceOf(StorageDriver.Copying.Never.class);
     assertThat(driver.sizeOf("x")).isEqualTo(content.length);
   }
 
@@ -112,7 +113,7 @@ class S3RverDriverIT extends DriverConformance {
     file.write(ByteBuffer.allocate(6 << 20));
     died.close();
     var later = Instant.now().plus(Duration.ofHours(24));
-    assertThat(Leftovers.sweep(driver, later, Set.of(), _ -> false)).isZero();
+    assertThat(TempFileCleanup.sweep(driver, later, Set.of(), _ -> false)).isZero();
   }
 
   /// It writes into the very file that others read, so that they may be refused meanwhile; no

@@ -1,6 +1,7 @@
 package io.kintsugi.driver;
 
-import io.kintsugi.kernel.Secret;
+import io.kintsugi.core.Secret;
+import io.kintsugi.driver.s3.client.S3DriverSettings;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.net.InetAddress;
@@ -26,20 +27,20 @@ public final class S3Servers implements AutoCloseable {
   public static final String ACCESS_KEY = "S3RVER";
   public static final String SECRET_KEY = "S3RVER";
   private static final Duration START = Duration.ofSeconds(60);
-  private static final Path FOLDER = Path.of("target", "servers").toAbsolutePath();
+  private static final Path DIRECTORY = Path.of("target", "servers").toAbsolutePath();
 
   private final Process process;
   private final Path log;
   private final int port;
 
-  private S3Servers(Path folder, int port, List<String> command) throws Exception {
+  private S3Servers(Path directory, int port, List<String> command) throws Exception {
     this.port = port;
-    log = folder.resolve("server.log");
+    log = directory.resolve("server.log");
     process =
         new ProcessBuilder(command)
             .redirectErrorStream(true)
             .redirectOutput(log.toFile())
-            .directory(folder.toFile())
+            .directory(directory.toFile())
             .start();
     Runtime.getRuntime().addShutdownHook(new Thread(process::destroyForcibly));
     awaitAnswer();
@@ -48,8 +49,8 @@ public final class S3Servers implements AutoCloseable {
   /// S3Proxy, which checks signatures and keeps to what S3 does.
   ///
   /// @param lines further properties
-  public static S3Servers proxy(Path folder, String... lines) throws Exception {
-    return proxy(folder, freePort(), SECRET_KEY, lines);
+  public static S3Servers proxy(Path directory, String... lines) throws Exception {
+    return proxy(directory, freePort(), SECRET_KEY, lines);
   }
 
   /// Ends it, and starts another where it was, which keeps what it kept and knows this secret
@@ -59,9 +60,9 @@ public final class S3Servers implements AutoCloseable {
     return proxy(Objects.requireNonNull(log.getParent()), port, secret);
   }
 
-  private static S3Servers proxy(Path folder, int port, String secret, String... lines)
+  private static S3Servers proxy(Path directory, int port, String secret, String... lines)
       throws Exception {
-    var data = Files.createDirectories(folder.resolve("data"));
+    var data = Files.createDirectories(directory.resolve("data"));
     Files.createDirectories(data.resolve(BUCKET));
     var properties =
         new ArrayList<>(
@@ -75,9 +76,9 @@ public final class S3Servers implements AutoCloseable {
                 "jclouds.credential=local",
                 "jclouds.filesystem.basedir=" + data));
     properties.addAll(Arrays.asList(lines));
-    var file = Files.write(folder.resolve("s3proxy.conf"), properties);
+    var file = Files.write(directory.resolve("s3proxy.conf"), properties);
     return new S3Servers(
-        folder,
+        directory,
         port,
         List.of(
             Path.of(System.getProperty("java.home"), "bin", "java").toString(),
@@ -90,15 +91,15 @@ public final class S3Servers implements AutoCloseable {
   }
 
   /// s3rver, which takes much of S3 lightly.
-  public static S3Servers sloppy(Path folder) throws Exception {
+  public static S3Servers sloppy(Path directory) throws Exception {
     int port = freePort();
-    var data = Files.createDirectories(folder.resolve("data"));
+    var data = Files.createDirectories(directory.resolve("data"));
     var script =
         present(
             "s3rver/node_modules/s3rver/bin/s3rver.js",
             "npm install --prefix target/servers/s3rver s3rver@3.7.1");
     return new S3Servers(
-        folder,
+        directory,
         port,
         List.of(
             "node",
@@ -116,7 +117,7 @@ public final class S3Servers implements AutoCloseable {
   }
 
   private static Path present(String name, String hint) {
-    var path = FOLDER.resolve(name);
+    var path = DIRECTORY.resolve(name);
     if (!Files.exists(path)) {
       throw new AssertionError(path + " is missing: " + hint);
     }
@@ -154,12 +155,13 @@ public final class S3Servers implements AutoCloseable {
     return port;
   }
 
-  public S3Settings settings(String prefix) {
+  public S3DriverSettings settings(String prefix) {
     return settings(endpoint(), prefix);
   }
 
-  public static S3Settings settings(URI endpoint, String prefix) {
-    return S3Settings.of(endpoint, BUCKET, prefix, new Secret(ACCESS_KEY), new Secret(SECRET_KEY));
+  public static S3DriverSettings settings(URI endpoint, String prefix) {
+    return S3DriverSettings.of(
+        endpoint, BUCKET, prefix, new Secret(ACCESS_KEY), new Secret(SECRET_KEY));
   }
 
   /// Where its bucket lies on this disk.

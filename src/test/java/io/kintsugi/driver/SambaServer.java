@@ -1,6 +1,8 @@
 package io.kintsugi.driver;
 
-import io.kintsugi.kernel.Secret;
+import io.kintsugi.core.Secret;
+import io.kintsugi.driver.smb.SmbSettings;
+import io.kintsugi.driver.support.ConnectionPoolSettings;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -11,27 +13,27 @@ import org.jspecify.annotations.Nullable;
 public final class SambaServer implements AutoCloseable {
   public static final String PASSWORD = "correct horse battery staple";
 
-  private final Path folder;
+  private final Path directory;
   private final int port;
   private @Nullable ServerProcess process;
 
-  private SambaServer(Path folder, int port) {
-    this.folder = folder;
+  private SambaServer(Path directory, int port) {
+    this.directory = directory;
     this.port = port;
   }
 
-  public static SambaServer start(Path folder) throws Exception {
-    return start(folder, "server min protocol = SMB3");
+  public static SambaServer start(Path directory) throws Exception {
+    return start(directory, "server min protocol = SMB3");
   }
 
   /// @param protocols which it speaks
-  static SambaServer start(Path folder, String protocols) throws Exception {
+  public static SambaServer start(Path directory, String protocols) throws Exception {
     for (var name : new String[] {"data", "private", "lock", "state", "cache", "ncalrpc", "pid"}) {
-      Files.createDirectories(folder.resolve(name));
+      Files.createDirectories(directory.resolve(name));
     }
-    var server = new SambaServer(folder, ServerProcess.freePort());
+    var server = new SambaServer(directory, ServerProcess.freePort());
     Files.writeString(
-        folder.resolve("smb.conf"),
+        directory.resolve("smb.conf"),
         """
         [global]
         smb ports = %2$d
@@ -66,12 +68,12 @@ public final class SambaServer implements AutoCloseable {
         force user = nobody
         case sensitive = yes
         """
-            .formatted(folder, server.port, SshServer.USER, protocols));
+            .formatted(directory, server.port, SshServer.USER, protocols));
     ServerProcess.run(
         PASSWORD + "\n" + PASSWORD + "\n",
         "/usr/bin/smbpasswd",
         "-c",
-        folder.resolve("smb.conf").toString(),
+        directory.resolve("smb.conf").toString(),
         "-a",
         "-s",
         SshServer.USER);
@@ -83,16 +85,16 @@ public final class SambaServer implements AutoCloseable {
   public void restart() throws Exception {
     process =
         ServerProcess.start(
-            folder.resolve("smbd.out"),
+            directory.resolve("smbd.out"),
             "/usr/sbin/smbd",
             "-F",
             "--no-process-group",
             "-s",
-            folder.resolve("smb.conf").toString());
+            directory.resolve("smb.conf").toString());
     process.awaitPort(port);
   }
 
-  ServerProcess process() {
+  public ServerProcess process() {
     return Objects.requireNonNull(process);
   }
 
@@ -101,18 +103,18 @@ public final class SambaServer implements AutoCloseable {
   }
 
   public Path file(String name) {
-    return folder.resolve(name);
+    return directory.resolve(name);
   }
 
   public Path data() {
-    return folder.resolve("data");
+    return directory.resolve("data");
   }
 
-  SmbSettings settings(String root) {
-    return settings("data", root, PASSWORD, LinkSettings.USUAL.timeout());
+  public SmbSettings settings(String root) {
+    return settings("data", root, PASSWORD, ConnectionPoolSettings.USUAL.timeout());
   }
 
-  SmbSettings settings(String share, String root, String password, Duration timeout) {
+  public SmbSettings settings(String share, String root, String password, Duration timeout) {
     return new SmbSettings(
         "127.0.0.1",
         port,
@@ -122,7 +124,7 @@ public final class SambaServer implements AutoCloseable {
         null,
         new Secret(password),
         false,
-        LinkSettings.USUAL.within(timeout));
+        ConnectionPoolSettings.USUAL.within(timeout));
   }
 
   /// In the middle of whatever it does.

@@ -17,8 +17,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /// A program that a test started, with all that it started itself; known by their ids alone.
-final class ServerProcess {
-  private static final long PATIENCE_SECONDS = 60;
+public final class ServerProcess {
+  private static final long TIMEOUT_SECONDS = 60;
 
   private final Process process;
   private final Path log;
@@ -29,7 +29,7 @@ final class ServerProcess {
   }
 
   /// Starts a program of the machine; what it says goes to a file.
-  static ServerProcess start(Path log, String... command) throws IOException {
+  public static ServerProcess start(Path log, String... command) throws IOException {
     require(command[0]);
     var process =
         new ProcessBuilder(command)
@@ -47,18 +47,18 @@ final class ServerProcess {
   }
 
   /// Runs a program to its end.
-  static void run(String input, String... command) throws IOException, InterruptedException {
+  public static void run(String input, String... command) throws IOException, InterruptedException {
     require(command[0]);
     var process = new ProcessBuilder(command).redirectErrorStream(true).start();
     try (var stdin = process.outputWriter()) {
       stdin.write(input);
     }
     var said = new String(process.getInputStream().readAllBytes(), UTF_8);
-    assertThat(process.waitFor(PATIENCE_SECONDS, TimeUnit.SECONDS)).isTrue();
+    assertThat(process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isTrue();
     assertThat(process.exitValue()).as("%s said %s", List.of(command), said).isZero();
   }
 
-  static int freePort() throws IOException {
+  public static int freePort() throws IOException {
     try (var socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       return socket.getLocalPort();
     }
@@ -69,12 +69,13 @@ final class ServerProcess {
     await("nobody listens at " + port, () -> isOpen(port));
   }
 
-  interface Condition {
+  public interface Condition {
     boolean holds() throws IOException;
   }
 
-  void await(String otherwise, Condition condition) throws InterruptedException, IOException {
-    long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
+  public void await(String otherwise, Condition condition)
+      throws InterruptedException, IOException {
+    long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
     while (!condition.holds()) {
       assertThat(process.isAlive() && System.nanoTime() < end)
           .as("%s; it said: %s", otherwise, Files.readString(log))
@@ -98,7 +99,7 @@ final class ServerProcess {
 
   /// Stops them where they are, as if they hung. Until the last thread has met the signal it may
   /// still answer.
-  void freeze() throws IOException, InterruptedException {
+  public void freeze() throws IOException, InterruptedException {
     var all = all();
     signal("-STOP", all);
     for (var one : all) {
@@ -121,7 +122,7 @@ final class ServerProcess {
     return true;
   }
 
-  void thaw() throws IOException, InterruptedException {
+  public void thaw() throws IOException, InterruptedException {
     signal("-CONT", all());
   }
 
@@ -133,14 +134,14 @@ final class ServerProcess {
   }
 
   /// Ends them as a loss of power would.
-  void kill() {
+  public void kill() {
     var processes = all();
     processes.forEach(ProcessHandle::destroyForcibly);
-    processes.forEach(one -> one.onExit().orTimeout(PATIENCE_SECONDS, TimeUnit.SECONDS).join());
+    processes.forEach(one -> one.onExit().orTimeout(TIMEOUT_SECONDS, TimeUnit.SECONDS).join());
   }
 
   /// Until it ended by itself.
   boolean ended() throws InterruptedException {
-    return process.waitFor(PATIENCE_SECONDS, TimeUnit.SECONDS);
+    return process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS);
   }
 }

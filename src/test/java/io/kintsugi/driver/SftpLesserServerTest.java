@@ -4,7 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kintsugi.kernel.Secret;
+import io.kintsugi.core.Secret;
+import io.kintsugi.driver.sftp.SftpDriver;
+import io.kintsugi.driver.sftp.SftpSettings;
+import io.kintsugi.driver.support.ConnectionPoolSettings;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,7 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 class SftpLesserServerTest {
   private static final String PASSWORD = "correct horse battery staple";
 
-  @TempDir Path folder;
+  @TempDir Path directory;
 
   private final SshServer server = SshServer.setUpDefaultServer();
 
@@ -46,10 +49,10 @@ class SftpLesserServerTest {
     SftpModuleProperties.OPENSSH_EXTENSIONS.set(server, "");
     SftpModuleProperties.CLIENT_EXTENSIONS.set(server, "");
     server.setFileSystemFactory(
-        new VirtualFileSystemFactory(Files.createDirectory(folder.resolve("data"))));
+        new VirtualFileSystemFactory(Files.createDirectory(directory.resolve("data"))));
     server.start();
     Files.writeString(
-        folder.resolve("known_hosts"),
+        directory.resolve("known_hosts"),
         "[127.0.0.1]:%d %s%n"
             .formatted(server.getPort(), PublicKeyEntry.toString(key.getPublic())));
   }
@@ -69,8 +72,8 @@ class SftpLesserServerTest {
             new Secret(password),
             null,
             null,
-            folder.resolve("known_hosts"),
-            LinkSettings.USUAL));
+            directory.resolve("known_hosts"),
+            ConnectionPoolSettings.USUAL));
   }
 
   @Test
@@ -85,7 +88,7 @@ class SftpLesserServerTest {
           .isInstanceOfSatisfying(
               DriverException.class,
               e -> {
-                assertThat(e.fault()).isInstanceOf(Fault.Misconfigured.class);
+                assertThat(e.fault()).isInstanceOf(DriverError.Misconfigured.class);
                 assertThat(Traces.of(e)).doesNotContain("pa55word");
               });
     }
@@ -99,7 +102,7 @@ class SftpLesserServerTest {
           .containsExactly(
               "a folder cannot be flushed by SFTP",
               "the server does not offer statvfs@openssh.com: its room is not known");
-      assertThat(driver.space()).isEqualTo(Driver.Space.UNTOLD);
+      assertThat(driver.space()).isEqualTo(StorageDriver.Space.UNTOLD);
       replace(driver, "x", "first");
       replace(driver, "x", "second");
       assertThat(driver.readSmall("x", 10)).isEqualTo("second".getBytes(UTF_8));
@@ -107,7 +110,8 @@ class SftpLesserServerTest {
     }
   }
 
-  private static void replace(Driver driver, String name, String text) throws DriverException {
+  private static void replace(StorageDriver driver, String name, String text)
+      throws DriverException {
     try (var file = driver.createReplacing(name, text.length())) {
       file.write(ByteBuffer.wrap(text.getBytes(UTF_8)));
       file.publish();

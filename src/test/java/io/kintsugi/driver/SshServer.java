@@ -1,6 +1,8 @@
 package io.kintsugi.driver;
 
-import io.kintsugi.kernel.Secret;
+import io.kintsugi.core.Secret;
+import io.kintsugi.driver.sftp.SftpSettings;
+import io.kintsugi.driver.support.ConnectionPoolSettings;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,31 +15,31 @@ public final class SshServer implements AutoCloseable {
   /// Everything runs as who runs the tests.
   public static final String USER = System.getProperty("user.name");
 
-  private final Path folder;
+  private final Path directory;
   private final int port;
   private @Nullable ServerProcess process;
 
-  private SshServer(Path folder, int port) {
-    this.folder = folder;
+  private SshServer(Path directory, int port) {
+    this.directory = directory;
     this.port = port;
   }
 
-  public static SshServer start(Path folder) throws Exception {
-    Files.createDirectories(folder.resolve("data"));
+  public static SshServer start(Path directory) throws Exception {
+    Files.createDirectories(directory.resolve("data"));
     if (USER.equals("root")) {
       // Only root's server separates its privileges, and wants an empty folder for it.
       Files.createDirectories(Path.of("/run/sshd"));
     }
-    var server = new SshServer(folder, ServerProcess.freePort());
+    var server = new SshServer(directory, ServerProcess.freePort());
     for (var key : new String[] {"host", "user", "other"}) {
       ServerProcess.run(
-          "", "/usr/bin/ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", folder + "/" + key);
+          "", "/usr/bin/ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", directory + "/" + key);
     }
-    Files.copy(folder.resolve("user.pub"), folder.resolve("authorized_keys"));
-    Files.writeString(folder.resolve("known_hosts"), server.knownHost("host.pub"));
-    Files.writeString(folder.resolve("wrong_hosts"), server.knownHost("other.pub"));
+    Files.copy(directory.resolve("user.pub"), directory.resolve("authorized_keys"));
+    Files.writeString(directory.resolve("known_hosts"), server.knownHost("host.pub"));
+    Files.writeString(directory.resolve("wrong_hosts"), server.knownHost("other.pub"));
     Files.writeString(
-        folder.resolve("sshd_config"),
+        directory.resolve("sshd_config"),
         """
         Port %d
         ListenAddress 127.0.0.1
@@ -51,13 +53,13 @@ public final class SshServer implements AutoCloseable {
         MaxStartups 100
         Subsystem sftp internal-sftp
         """
-            .formatted(server.port, folder, folder, folder));
+            .formatted(server.port, directory, directory, directory));
     server.restart();
     return server;
   }
 
   private String knownHost(String publicKey) throws IOException {
-    var words = Files.readString(folder.resolve(publicKey)).split(" ", -1);
+    var words = Files.readString(directory.resolve(publicKey)).split(" ", -1);
     return "[127.0.0.1]:%d %s %s%n".formatted(port, words[0], words[1]);
   }
 
@@ -65,10 +67,10 @@ public final class SshServer implements AutoCloseable {
   ///
   /// @param key host, or other
   public void restartAs(String key) throws Exception {
-    var file = folder.resolve("sshd_config");
+    var file = directory.resolve("sshd_config");
     var lines = Files.readString(file);
     Files.writeString(
-        file, lines.replaceFirst("(?m)^HostKey .*$", "HostKey " + folder.resolve(key)));
+        file, lines.replaceFirst("(?m)^HostKey .*$", "HostKey " + directory.resolve(key)));
     restart();
   }
 
@@ -76,16 +78,16 @@ public final class SshServer implements AutoCloseable {
   public void restart() throws Exception {
     process =
         ServerProcess.start(
-            folder.resolve("sshd.log"),
+            directory.resolve("sshd.log"),
             "/usr/sbin/sshd",
             "-D",
             "-e",
             "-f",
-            folder.resolve("sshd_config").toString());
+            directory.resolve("sshd_config").toString());
     process.awaitPort(port);
   }
 
-  ServerProcess process() {
+  public ServerProcess process() {
     return Objects.requireNonNull(process);
   }
 
@@ -95,15 +97,15 @@ public final class SshServer implements AutoCloseable {
 
   /// A file beside the server's: a key, a list of hosts.
   public Path file(String name) {
-    return folder.resolve(name);
+    return directory.resolve(name);
   }
 
   /// Where roots may lie.
   public Path data() {
-    return folder.resolve("data");
+    return directory.resolve("data");
   }
 
-  SftpSettings settings(String root) {
+  public SftpSettings settings(String root) {
     return new SftpSettings(
         "127.0.0.1",
         port,
@@ -113,10 +115,10 @@ public final class SshServer implements AutoCloseable {
         file("user"),
         null,
         file("known_hosts"),
-        LinkSettings.USUAL);
+        ConnectionPoolSettings.USUAL);
   }
 
-  SftpSettings settings(String root, Duration timeout) {
+  public SftpSettings settings(String root, Duration timeout) {
     var usual = settings(root);
     return new SftpSettings(
         usual.host(),
@@ -130,7 +132,7 @@ public final class SshServer implements AutoCloseable {
         usual.links().within(timeout));
   }
 
-  SftpSettings withPassword(String root, String password) {
+  public SftpSettings withPassword(String root, String password) {
     var usual = settings(root);
     return new SftpSettings(
         usual.host(),
@@ -144,7 +146,7 @@ public final class SshServer implements AutoCloseable {
         usual.links());
   }
 
-  SftpSettings withFiles(String root, Path keyFile, Path knownHosts) {
+  public SftpSettings withFiles(String root, Path keyFile, Path knownHosts) {
     var usual = settings(root);
     return new SftpSettings(
         usual.host(),

@@ -1,12 +1,13 @@
 package io.kintsugi.driver;
 
+import io.kintsugi.driver.local.MountTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
 /// A folder of an SSH server, mounted: what a hung mount is made of, since its process can be
 /// frozen.
-final class SshfsMount implements AutoCloseable {
+public final class SshfsMount implements AutoCloseable {
   private final Path point;
   private final ServerProcess process;
 
@@ -15,7 +16,7 @@ final class SshfsMount implements AutoCloseable {
     this.process = process;
   }
 
-  static SshfsMount start(SshServer server, Path point) throws Exception {
+  public static SshfsMount start(SshServer server, Path point) throws Exception {
     Files.createDirectories(point);
     var process =
         ServerProcess.start(
@@ -37,15 +38,15 @@ final class SshfsMount implements AutoCloseable {
     return new SshfsMount(point, process);
   }
 
-  Path point() {
+  public Path point() {
     return point;
   }
 
-  ServerProcess process() {
+  public ServerProcess process() {
     return process;
   }
 
-  void unmount() throws IOException, InterruptedException {
+  public void unmount() throws IOException, InterruptedException {
     ServerProcess.run("", "/usr/bin/fusermount", "-u", "-z", point.toString());
   }
 

@@ -28,12 +28,12 @@ final class GoldenShardTest {
   })
   void isReadAndWrittenToTheSameBytes(int k, int m, int size, int index) {
     var golden = golden("%d-%d-%d.%02d".formatted(k, m, size, index));
-    var geometry = new Geometry(k, m);
+    var geometry = new ErasureGeometry(k, m);
     var report =
         ShardChecker.check(
             Depth.FORENSIC, new Expected(Samples.WRITE, index, null), Samples.KEYS, golden);
     assertThat(report.faults()).isEmpty();
-    assertThat(report.verdict()).isEqualTo(ShardVerdict.HEALTHY);
+    assertThat(report.verdict()).isEqualTo(ShardCheckStatus.HEALTHY);
     assertThat(Objects.requireNonNull(report.manifest()).draft())
         .isEqualTo(Samples.draft(Samples.WRITE, geometry, size));
     assertThat(Samples.files(Samples.WRITE, geometry, Samples.data(size)).get(index))
@@ -42,10 +42,10 @@ final class GoldenShardTest {
 
   @Test
   void theMarkerIsReadAndWrittenToTheSameBytes() {
-    var marker = new Marker("cluster-1", "disk-1", "0123456789abcdef", 1, Samples.CREATED);
+    var marker = new OriginMarker("cluster-1", "disk-1", "0123456789abcdef", 1, Samples.CREATED);
     var golden = golden("marker");
-    assertThat(Marker.decode(golden, "cluster-1", Samples.KEYS))
-        .isEqualTo(new Marker.Decoded.Ours(marker));
+    assertThat(OriginMarker.decode(golden, "cluster-1", Samples.KEYS))
+        .isEqualTo(new OriginMarker.Decoded.Ours(marker));
     assertThat(marker.encode(Samples.KEY)).isEqualTo(golden);
   }
 

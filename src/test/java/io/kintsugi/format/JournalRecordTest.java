@@ -79,10 +79,12 @@ class JournalRecordTest {
   @Test
   void namesAreReadBackAndNothingElseIs() {
     for (var name :
-        new JournalName[] {new JournalName(-1, 1, false), new JournalName(5, 9, true)}) {
-      assertThat(JournalName.parse(name.fileName())).contains(name);
+        new JournalFileName[] {
+          new JournalFileName(-1, 1, false), new JournalFileName(5, 9, true)
+        }) {
+      assertThat(JournalFileName.parse(name.fileName())).contains(name);
     }
-    assertThat(JournalName.parse("notes.txt")).isEmpty();
-    assertThat(JournalName.parse("../journal")).isEmpty();
+    assertThat(JournalFileName.parse("notes.txt")).isEmpty();
+    assertThat(JournalFileName.parse("../journal")).isEmpty();
   }
 }

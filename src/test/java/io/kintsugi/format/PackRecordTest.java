@@ -11,8 +11,9 @@ import org.junit.jupiter.api.Test;
 class PackRecordTest {
   private static final WriteId ID = new WriteId(0x0123456789abcdefL, 7);
   private static final ShardHeader HEADER =
-      ShardHeader.of(ID, 1, new Striping(new Geometry(2, 1), 1000), 700);
-  private static final Names.ShardName NAME = new Names.ShardName(ID, 1, new WriteId(9, 9));
+      ShardHeader.of(ID, 1, new StripeLayout(new ErasureGeometry(2, 1), 1000), 700);
+  private static final StoragePaths.ShardName NAME =
+      new StoragePaths.ShardName(ID, 1, new WriteId(9, 9));
 
   @Test
   void aPackIsNamedByItsSessionAndANumber() {
@@ -75,7 +76,7 @@ class PackRecordTest {
     assertThat(PackRecord.objection(NAME, HEADER.withIndex(2).encode(), size))
         .contains("another index, 2");
     assertThat(PackRecord.objection(NAME, Arrays.copyOf(head, 100), 100)).contains("truncated");
-    var other = new Names.ShardName(new WriteId(1, 1), 1, NAME.attemptId());
+    var other = new StoragePaths.ShardName(new WriteId(1, 1), 1, NAME.attemptId());
     assertThat(PackRecord.objection(other, head, size)).contains("another write, " + ID);
     for (int at = 0; at < head.length; at++) {
       var flipped = head.clone();

@@ -1,7 +1,7 @@
 package io.kintsugi.format;
 
-import io.kintsugi.format.ManifestDraft.Attributes;
-import io.kintsugi.format.ManifestDraft.Segment;
+import io.kintsugi.format.PartialManifest.Attributes;
+import io.kintsugi.format.PartialManifest.Segment;
 import java.io.ByteArrayOutputStream;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -34,8 +34,8 @@ final class Samples {
     return bytes;
   }
 
-  static ManifestDraft draft(WriteId writeId, Geometry geometry, long size) {
-    return new ManifestDraft(
+  static PartialManifest draft(WriteId writeId, ErasureGeometry geometry, long size) {
+    return new PartialManifest(
         writeId,
         "photos",
         "2026/Ausflug/Bär \"1\".jpg",
@@ -51,11 +51,11 @@ final class Samples {
   }
 
   /// The files of all shards of an object of one segment.
-  static List<byte[]> files(WriteId writeId, Geometry geometry, byte[] data) {
+  static List<byte[]> files(WriteId writeId, ErasureGeometry geometry, byte[] data) {
     return files(draft(writeId, geometry, data.length), data, KEY);
   }
 
-  static List<byte[]> files(ManifestDraft draft, byte[] data, ClusterKey key) {
+  static List<byte[]> files(PartialManifest draft, byte[] data, ClusterKey key) {
     var bodies = new ArrayList<byte[]>();
     var sums = new ArrayList<String>();
     for (int index = 0; index < draft.geometry().n(); index++) {
@@ -65,7 +65,7 @@ final class Samples {
       bodies.add(body);
       sums.add(digest.finish());
     }
-    var footer = Footer.encode(draft.seal(md5(data), null, sums), key);
+    var footer = ShardFooter.encode(draft.seal(md5(data), null, sums), key);
     var files = new ArrayList<byte[]>();
     for (int index = 0; index < draft.geometry().n(); index++) {
       files.add(concat(draft.header(index).encodeFileHead(), bodies.get(index), footer));
@@ -73,23 +73,23 @@ final class Samples {
     return files;
   }
 
-  private static byte[] blocks(ManifestDraft draft, int index, byte[] data) {
+  private static byte[] blocks(PartialManifest draft, int index, byte[] data) {
     var striping = draft.striping();
     var geometry = striping.geometry();
     var out = new ByteArrayOutputStream();
     for (int s = 0; s < striping.stripes(); s++) {
       int cell = striping.cellBytes(s);
-      var block = new byte[Striping.HEAD_BYTES + cell];
+      var block = new byte[StripeLayout.HEAD_BYTES + cell];
       for (int i = 0; i < cell; i++) {
-        block[Striping.HEAD_BYTES + i] = symbol(striping, index, s, i, data);
+        block[StripeLayout.HEAD_BYTES + i] = symbol(striping, index, s, i, data);
       }
-      Block.encodeHead(block, 0, draft.writeId(), index, geometry.k(), geometry.m(), s, cell);
+      ShardBlock.encodeHead(block, 0, draft.writeId(), index, geometry.k(), geometry.m(), s, cell);
       out.writeBytes(block);
     }
     return out.toByteArray();
   }
 
-  private static byte symbol(Striping striping, int index, int stripe, int at, byte[] data) {
+  private static byte symbol(StripeLayout striping, int index, int stripe, int at, byte[] data) {
     int k = striping.geometry().k();
     if (index < k) {
       return at < striping.dataBytes(stripe, index)

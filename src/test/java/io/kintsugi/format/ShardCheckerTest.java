@@ -3,11 +3,11 @@ package io.kintsugi.format;
 import static io.kintsugi.format.Samples.KEYS;
 import static io.kintsugi.format.Samples.OTHER_WRITE;
 import static io.kintsugi.format.Samples.WRITE;
-import static io.kintsugi.format.ShardFault.Reason;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.format.ShardChecker.Depth;
 import io.kintsugi.format.ShardChecker.Expected;
+import io.kintsugi.format.ShardDefect.Reason;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -21,8 +21,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// What is judged of a shard by the bytes of its file alone.
 final class ShardCheckerTest {
-  private static final Geometry COPIES = new Geometry(1, 2);
-  private static final Geometry WIDE = new Geometry(2, 1);
+  private static final ErasureGeometry COPIES = new ErasureGeometry(1, 2);
+  private static final ErasureGeometry WIDE = new ErasureGeometry(2, 1);
   private static final byte[] SMALL = Samples.files(WRITE, COPIES, Samples.data(300)).get(1);
   private static final Expected SMALL_EXPECTED =
       Expected.of(Samples.draft(WRITE, COPIES, 300).header(1));
@@ -32,7 +32,7 @@ final class ShardCheckerTest {
 
   private static final List<byte[]> LARGE = Samples.files(WRITE, WIDE, Samples.data(LARGE_BYTES));
 
-  private static ShardReport check(Depth depth, Expected expected, byte[] file) {
+  private static ShardCheckResult check(Depth depth, Expected expected, byte[] file) {
     return ShardChecker.check(depth, expected, KEYS, file);
   }
 
@@ -40,8 +40,8 @@ final class ShardCheckerTest {
     return new Expected(id, index, null);
   }
 
-  private static List<Reason> reasons(ShardReport report) {
-    return report.faults().stream().map(ShardFault::reason).toList();
+  private static List<Reason> reasons(ShardCheckResult report) {
+    return report.faults().stream().map(ShardDefect::reason).toList();
   }
 
   @ParameterizedTest
@@ -54,9 +54,9 @@ final class ShardCheckerTest {
         for (var expected : List.of(named(WRITE, index), Expected.of(draft.header(index)))) {
           var report = check(depth, expected, file);
           assertThat(report.faults()).isEmpty();
-          assertThat(report.verdict()).isEqualTo(ShardVerdict.HEALTHY);
+          assertThat(report.verdict()).isEqualTo(ShardCheckStatus.HEALTHY);
           assertThat(report.header()).isEqualTo(draft.header(index));
-          assertThat(report.manifest()).extracting(Manifest::draft).isEqualTo(draft);
+          assertThat(report.manifest()).extracting(SegmentManifest::draft).isEqualTo(draft);
         }
       }
     }
@@ -86,7 +86,7 @@ final class ShardCheckerTest {
       wants.add(want);
       checker.accept(file, (int) want.offset(), want.length());
     }
-    assertThat(checker.report().verdict()).isEqualTo(ShardVerdict.HEALTHY);
+    assertThat(checker.report().verdict()).isEqualTo(ShardCheckStatus.HEALTHY);
     return wants;
   }
 
@@ -98,7 +98,7 @@ final class ShardCheckerTest {
       var file = SMALL.clone();
       file[at] ^= (byte) (1 << at % 8);
       var report = check(Depth.DEEP, SMALL_EXPECTED, file);
-      assertThat(report.verdict()).as("byte %d", at).isEqualTo(ShardVerdict.CORRUPT);
+      assertThat(report.verdict()).as("byte %d", at).isEqualTo(ShardCheckStatus.CORRUPT);
       assertThat(report.faults().getFirst().offset()).isLessThanOrEqualTo(at);
     }
   }
@@ -110,7 +110,7 @@ final class ShardCheckerTest {
       var file = SMALL.clone();
       file[at] ^= (byte) 0xff;
       assertThat(check(Depth.DEEP, named(WRITE, 1), file).verdict())
-          .isEqualTo(ShardVerdict.CORRUPT);
+          .isEqualTo(ShardCheckStatus.CORRUPT);
     }
   }
 
@@ -119,11 +119,11 @@ final class ShardCheckerTest {
   void everyTruncationAndEveryExtensionIsFound(Depth depth) {
     for (int length = 0; length < SMALL.length; length++) {
       var report = check(depth, SMALL_EXPECTED, Arrays.copyOf(SMALL, length));
-      assertThat(report.verdict()).as("length %d", length).isEqualTo(ShardVerdict.CORRUPT);
+      assertThat(report.verdict()).as("length %d", length).isEqualTo(ShardCheckStatus.CORRUPT);
     }
     var longer = Arrays.copyOf(SMALL, SMALL.length + 1);
     assertThat(reasons(check(depth, SMALL_EXPECTED, longer))).containsExactly(Reason.WRONG_SIZE);
-    assertThat(check(depth, SMALL_EXPECTED, longer).verdict()).isEqualTo(ShardVerdict.CORRUPT);
+    assertThat(check(depth, SMALL_EXPECTED, longer).verdict()).isEqualTo(ShardCheckStatus.CORRUPT);
   }
 
   @Test
@@ -131,9 +131,9 @@ final class ShardCheckerTest {
     var file = LARGE.getFirst().clone();
     file[4096 + 262_144 + 5000] ^= 1;
     assertThat(check(Depth.DEEP, named(WRITE, 0), file).faults())
-        .containsExactly(new ShardFault(Reason.BLOCK_CHECKSUM, 4096 + 262_144, 1));
+        .containsExactly(new ShardDefect(Reason.BLOCK_CHECKSUM, 4096 + 262_144, 1));
     assertThat(check(Depth.NORMAL, named(WRITE, 0), file).verdict())
-        .isEqualTo(ShardVerdict.HEALTHY);
+        .isEqualTo(ShardCheckStatus.HEALTHY);
   }
 
   @Test
@@ -143,7 +143,7 @@ final class ShardCheckerTest {
     System.arraycopy(LARGE.getFirst(), 4096 + 262_144, file, 4096, 262_144);
     var report = check(Depth.DEEP, named(WRITE, 0), file);
     assertThat(reasons(report)).containsExactly(Reason.BLOCK_MISPLACED, Reason.BLOCK_MISPLACED);
-    assertThat(report.verdict()).isEqualTo(ShardVerdict.CORRUPT);
+    assertThat(report.verdict()).isEqualTo(ShardCheckStatus.CORRUPT);
   }
 
   /// A broken header does not hide which blocks are good, if the row tells where they lie.
@@ -171,7 +171,8 @@ final class ShardCheckerTest {
     var blind = check(Depth.DEEP, byName, file);
     assertThat(reasons(blind)).containsExactly(Reason.HEADER_CHECKSUM);
     assertThat(blind.blocksSound()).isFalse();
-    int length = Footer.lengthByTrailer(Arrays.copyOfRange(file, file.length - 48, file.length));
+    int length =
+        ShardFooter.lengthByTrailer(Arrays.copyOfRange(file, file.length - 48, file.length));
     var footer = Arrays.copyOfRange(file, file.length - length, file.length);
     var learnt = byName.learn(footer, KEYS);
     assertThat(learnt.header()).isEqualTo(Samples.draft(WRITE, WIDE, LARGE_BYTES).header(2));
@@ -179,8 +180,8 @@ final class ShardCheckerTest {
     assertThat(named(OTHER_WRITE, 2).learn(footer, KEYS).header()).isNull();
     assertThat(named(WRITE, 3).learn(footer, KEYS).header()).isNull();
     assertThat(byName.learn(footer, KeyRing.of(Samples.OTHER_KEY)).header()).isNull();
-    assertThat(Footer.lengthByTrailer(new byte[48])).isEqualTo(-1);
-    assertThat(Footer.lengthByTrailer(new byte[47])).isEqualTo(-1);
+    assertThat(ShardFooter.lengthByTrailer(new byte[48])).isEqualTo(-1);
+    assertThat(ShardFooter.lengthByTrailer(new byte[47])).isEqualTo(-1);
   }
 
   @Test
@@ -204,15 +205,15 @@ final class ShardCheckerTest {
   @Test
   void aSoundShardOfAnotherWriteIsStaleOnlyAfterEveryBlock() {
     var expected = named(OTHER_WRITE, 1);
-    assertThat(check(Depth.DEEP, expected, SMALL).verdict()).isEqualTo(ShardVerdict.STALE);
-    assertThat(check(Depth.FORENSIC, expected, SMALL).verdict()).isEqualTo(ShardVerdict.STALE);
+    assertThat(check(Depth.DEEP, expected, SMALL).verdict()).isEqualTo(ShardCheckStatus.STALE);
+    assertThat(check(Depth.FORENSIC, expected, SMALL).verdict()).isEqualTo(ShardCheckStatus.STALE);
     var normal = check(Depth.NORMAL, expected, SMALL);
-    assertThat(normal.verdict()).isEqualTo(ShardVerdict.CORRUPT);
+    assertThat(normal.verdict()).isEqualTo(ShardCheckStatus.CORRUPT);
     assertThat(normal.mayBeStale()).isTrue();
     for (int at = 0; at < SMALL.length; at += 3) {
       var file = SMALL.clone();
       file[at] ^= 0x10;
-      assertThat(check(Depth.DEEP, expected, file).verdict()).isEqualTo(ShardVerdict.CORRUPT);
+      assertThat(check(Depth.DEEP, expected, file).verdict()).isEqualTo(ShardCheckStatus.CORRUPT);
     }
   }
 
@@ -220,7 +221,7 @@ final class ShardCheckerTest {
   @EnumSource(Depth.class)
   void theRightWriteUnderTheWrongIndexIsCorrupt(Depth depth) {
     var report = check(depth, named(WRITE, 2), SMALL);
-    assertThat(report.verdict()).isEqualTo(ShardVerdict.CORRUPT);
+    assertThat(report.verdict()).isEqualTo(ShardCheckStatus.CORRUPT);
     assertThat(reasons(report)).containsExactly(Reason.OTHER_INDEX);
     assertThat(report.mayBeStale()).isFalse();
   }
@@ -230,7 +231,7 @@ final class ShardCheckerTest {
   void anUnknownKeyIsUnknownAndNeitherHealthyNorDamage(Depth depth) {
     for (var expected : List.of(SMALL_EXPECTED, named(OTHER_WRITE, 1))) {
       var report = ShardChecker.check(depth, expected, KeyRing.of(Samples.OTHER_KEY), SMALL);
-      assertThat(report.verdict()).isEqualTo(ShardVerdict.UNKNOWN);
+      assertThat(report.verdict()).isEqualTo(ShardCheckStatus.UNKNOWN);
       assertThat(report.manifest()).isNull();
     }
   }
@@ -242,7 +243,7 @@ final class ShardCheckerTest {
     assertThat(
             ShardChecker.check(Depth.DEEP, SMALL_EXPECTED, KeyRing.of(Samples.OTHER_KEY), file)
                 .verdict())
-        .isEqualTo(ShardVerdict.CORRUPT);
+        .isEqualTo(ShardCheckStatus.CORRUPT);
   }
 
   @Test
@@ -253,7 +254,8 @@ final class ShardCheckerTest {
     var sum = new CRC32C();
     sum.update(file, 0, 124);
     ByteBuffer.wrap(file).putInt(124, (int) sum.getValue());
-    assertThat(check(Depth.DEEP, SMALL_EXPECTED, file).verdict()).isEqualTo(ShardVerdict.UNKNOWN);
+    assertThat(check(Depth.DEEP, SMALL_EXPECTED, file).verdict())
+        .isEqualTo(ShardCheckStatus.UNKNOWN);
   }
 
   @Test
@@ -284,23 +286,24 @@ final class ShardCheckerTest {
     var mixed =
         Samples.concat(
             Arrays.copyOf(other, footerAt), Arrays.copyOfRange(SMALL, footerAt, SMALL.length));
-    assertThat(check(Depth.DEEP, SMALL_EXPECTED, mixed).verdict()).isEqualTo(ShardVerdict.HEALTHY);
+    assertThat(check(Depth.DEEP, SMALL_EXPECTED, mixed).verdict())
+        .isEqualTo(ShardCheckStatus.HEALTHY);
     var report = check(Depth.FORENSIC, SMALL_EXPECTED, mixed);
-    assertThat(report.verdict()).isEqualTo(ShardVerdict.CORRUPT);
+    assertThat(report.verdict()).isEqualTo(ShardCheckStatus.CORRUPT);
     assertThat(reasons(report)).containsExactly(Reason.DIGEST_MISMATCH);
   }
 
   @Test
   void aNameThatIsNotThereIsMissingOnlyUnderAVerifiedMarker() {
-    assertThat(ShardVerdict.ofAbsentName(true)).isEqualTo(ShardVerdict.MISSING);
-    assertThat(ShardVerdict.ofAbsentName(false)).isEqualTo(ShardVerdict.UNREACHABLE);
+    assertThat(ShardCheckStatus.ofAbsentName(true)).isEqualTo(ShardCheckStatus.MISSING);
+    assertThat(ShardCheckStatus.ofAbsentName(false)).isEqualTo(ShardCheckStatus.UNREACHABLE);
   }
 
   @Test
   void aReportOfManyFaultsIsBoundedButCountsThemAll() {
-    var geometry = new Geometry(1, 0);
+    var geometry = new ErasureGeometry(1, 0);
     int blocks = 300;
-    var header = ShardHeader.of(WRITE, 0, new Striping(geometry, blocks * 262_080L), 500);
+    var header = ShardHeader.of(WRITE, 0, new StripeLayout(geometry, blocks * 262_080L), 500);
     var checker = new ShardChecker(Depth.DEEP, Expected.of(header), KEYS, header.fileBytes());
     var zeros = new byte[ShardChecker.MAX_WANT_BYTES];
     checker.accept(header.encodeFileHead(), 0, 4096);
@@ -330,7 +333,7 @@ final class ShardCheckerTest {
       assertThat(
               check(random.nextBoolean() ? Depth.NORMAL : Depth.FORENSIC, named(WRITE, 1), file)
                   .verdict())
-          .isIn(ShardVerdict.CORRUPT, ShardVerdict.UNKNOWN);
+          .isIn(ShardCheckStatus.CORRUPT, ShardCheckStatus.UNKNOWN);
     }
   }
 
@@ -347,7 +350,7 @@ final class ShardCheckerTest {
         cut[random.nextInt(length)] ^= 1;
       }
       var expected = Expected.of(Samples.draft(WRITE, WIDE, LARGE_BYTES).header(1));
-      var stream = new ShardStream(new ShardChecker(depth, expected, KEYS, length));
+      var stream = new StreamingShardChecker(new ShardChecker(depth, expected, KEYS, length));
       for (int at = 0; at < length; ) {
         int piece = Math.min(length - at, 1 + random.nextInt(300_000));
         stream.feed(cut, at, piece);

@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 final class ShardHeaderTest {
   private static final ShardHeader HEADER =
-      ShardHeader.of(Samples.WRITE, 7, new Striping(new Geometry(6, 2), 131_073), 1234);
+      ShardHeader.of(Samples.WRITE, 7, new StripeLayout(new ErasureGeometry(6, 2), 131_073), 1234);
 
   @Test
   void standsByteForByteWhereTheFormatSays() {

@@ -1,48 +1,48 @@
 package io.kintsugi.heal;
 
-import static io.kintsugi.contract.CatalogRegistryContract.COUNT_USAGE;
-import static io.kintsugi.contract.CatalogRegistryContract.LIST_DRAINS;
-import static io.kintsugi.contract.CatalogRegistryContract.OPEN_MOVES;
-import static io.kintsugi.contract.CatalogRegistryContract.SAVE_DRAIN;
+import static io.kintsugi.contract.catalog.CatalogRegistryContract.COUNT_USAGE;
+import static io.kintsugi.contract.catalog.CatalogRegistryContract.LIST_DRAINS;
+import static io.kintsugi.contract.catalog.CatalogRegistryContract.OPEN_MOVES;
+import static io.kintsugi.contract.catalog.CatalogRegistryContract.SAVE_DRAIN;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.AbsenceContract;
-import io.kintsugi.contract.AbsenceContract.AbsenceReport;
-import io.kintsugi.contract.AbsenceContract.AbsentOrigin;
-import io.kintsugi.contract.CatalogAbsenceContract;
-import io.kintsugi.contract.CatalogAbsenceContract.ListAbsences;
-import io.kintsugi.contract.CatalogAbsenceContract.OpenRebuilds;
-import io.kintsugi.contract.CatalogAbsenceContract.RebuildsOpened;
-import io.kintsugi.contract.CatalogHealContract.Damage;
-import io.kintsugi.contract.CatalogHealContract.HealTask;
-import io.kintsugi.contract.CatalogHealContract.SettleHeal;
-import io.kintsugi.contract.CatalogOriginContract.OriginRow;
-import io.kintsugi.contract.CatalogOriginContract.OriginRows;
-import io.kintsugi.contract.CatalogRegistryContract.Drain;
-import io.kintsugi.contract.CatalogRegistryContract.Drains;
-import io.kintsugi.contract.CatalogRegistryContract.MovesOpened;
-import io.kintsugi.contract.CatalogRegistryContract.OriginUsage;
-import io.kintsugi.contract.CatalogRegistryContract.SaveDrain;
-import io.kintsugi.contract.CatalogRegistryContract.Usages;
-import io.kintsugi.contract.Evidence;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Location;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.Relaid;
 import io.kintsugi.contract.ObjectContract.RelaySegment;
+import io.kintsugi.contract.OutageContract;
+import io.kintsugi.contract.OutageContract.AbsenceReport;
+import io.kintsugi.contract.OutageContract.AbsentOrigin;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
-import io.kintsugi.contract.Priority;
-import io.kintsugi.contract.RegistryContract.Usage;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
+import io.kintsugi.contract.catalog.CatalogHealContract.SettleHeal;
+import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
+import io.kintsugi.contract.catalog.CatalogOutageContract;
+import io.kintsugi.contract.catalog.CatalogOutageContract.ListAbsences;
+import io.kintsugi.contract.catalog.CatalogOutageContract.OpenRebuilds;
+import io.kintsugi.contract.catalog.CatalogOutageContract.RebuildsOpened;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.Drain;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.Drains;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.MovesOpened;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginUsage;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.Usages;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.OriginRegistryContract.Usage;
+import io.kintsugi.core.SimulatedTime;
+import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.KeyRing;
-import io.kintsugi.format.Names;
+import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.kernel.SimulatedTime;
-import io.kintsugi.kernel.VertxWorld;
-import io.kintsugi.twin.CatalogTwin;
-import io.kintsugi.twin.Neighbours;
-import io.kintsugi.twin.StoredSegment;
+import io.kintsugi.testing.CatalogTwin;
+import io.kintsugi.testing.Neighbours;
+import io.kintsugi.testing.StoredSegment;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -77,14 +77,14 @@ class HealAbsenceTest {
   /// A healer that lives in simulated time.
   private static final class Timed extends VerticleBase {
     private @Nullable SimulatedTime time;
-    private @Nullable Healer healer;
+    private @Nullable HealScheduler healer;
 
     @Override
     public Future<?> start() {
-      var real = VertxWorld.of(vertx, new JsonObject());
+      var real = VertxEnvironment.of(vertx, new JsonObject());
       var simulated = new SimulatedTime(real);
       time = simulated;
-      var healing = new Healer(simulated, KeyRing.of(StoredSegment.KEY), "life-1");
+      var healing = new HealScheduler(simulated, KeyRing.of(StoredSegment.KEY), "life-1");
       healer = healing;
       healing.start();
       return real.bus().registered();
@@ -104,16 +104,16 @@ class HealAbsenceTest {
   @BeforeEach
   void deploy() throws Exception {
     await(vertx.deployVerticle(near));
-    near.world().bus().listen(AbsenceContract.ABSENCES_CHANGED, told::add);
-    near.world()
+    near.env().bus().subscribe(OutageContract.ABSENCES_CHANGED, told::add);
+    near.env()
         .bus()
-        .answer(
+        .handle(
             ObjectContract.RELAY_SEGMENT,
-            wish -> {
-              wishes.add(wish);
+            request -> {
+              wishes.add(request);
               return Future.succeededFuture(new Relaid(Relaid.RELAID));
             });
-    await(near.world().bus().registered());
+    await(near.env().bus().registered());
     await(vertx.deployVerticle(timed));
   }
 
@@ -131,7 +131,7 @@ class HealAbsenceTest {
     var report = await(timed.pass(Duration.ZERO));
     for (var left = time; left.isPositive(); left = left.minus(LOOK)) {
       report = await(timed.pass(LOOK));
-      await(near.world().bus().ask(CatalogAbsenceContract.LIST_ABSENCES, new ListAbsences()));
+      await(near.env().bus().request(CatalogOutageContract.LIST_ABSENCES, new ListAbsences()));
     }
     return report;
   }
@@ -168,7 +168,7 @@ class HealAbsenceTest {
             8,
             100,
             time.toMillis());
-    near.policy.publish(near.world());
+    near.policy.publish(near.env());
   }
 
   private SettleHeal healed() throws Exception {
@@ -195,7 +195,7 @@ class HealAbsenceTest {
   }
 
   private StoredSegment stored() {
-    return near.keep(HealFixture.segment(new Layout(4, 2), SIZE, 1));
+    return near.keep(HealFixture.segment(new ErasureLayout(4, 2), SIZE, 1));
   }
 
   @Test
@@ -239,42 +239,42 @@ class HealAbsenceTest {
     OpenRebuilds asked = near.catalog.absences.rebuilds.poll(10, SECONDS);
     assertThat(Objects.requireNonNull(asked).absent()).containsExactly("disk-c");
     assertThat(asked.count()).isEqualTo(1);
-    task(stored, "absent", HealFixture.damages(stored, Evidence.ABSENT, 2));
+    task(stored, "absent", HealFixture.damages(stored, ShardStatus.ABSENT, 2));
     var end = healed();
     assertThat(end.outcome()).isEqualTo("healed");
     assertThat(near.catalog.moves).hasSize(1);
     assertThat(near.catalog.moves.getFirst().moves().getFirst().oldAttemptId()).isNull();
     var copies =
         near.catalog.segment(stored).locations().stream().filter(at -> at.index() == 2).toList();
-    assertThat(copies).extracting(Location::originId).containsExactly("disk-c", "disk-g");
+    assertThat(copies).extracting(ShardLocation::originId).containsExactly("disk-c", "disk-g");
   }
 
   @Test
   @DisplayName("T16: what one disk alone cannot give is written anew, on that disk if need be")
   void aShardOnABadSectorIsAbsentInTheEnd() throws Exception {
-    var stored = near.keep(HealFixture.segment(new Layout(6, 2), SIZE, 1));
+    var stored = near.keep(HealFixture.segment(new ErasureLayout(6, 2), SIZE, 1));
     near.origins.disk("disk-c").onBadSectors.add(stored.name(2));
     pass(LOOK);
-    task(stored, "read", HealFixture.damages(stored, Evidence.UNREACHABLE, 2));
+    task(stored, "read", HealFixture.damages(stored, ShardStatus.UNREACHABLE, 2));
     assertThat(healed().outcome()).as("it may be well in a moment").isEqualTo("retry");
     assertThat(near.catalog.moves).isEmpty();
-    task(stored, "read", HealFixture.damages(stored, Evidence.ABSENT, 2));
+    task(stored, "read", HealFixture.damages(stored, ShardStatus.ABSENT, 2));
     assertThat(healed().outcome()).isEqualTo("healed");
     assertThat(near.catalog.moves.getFirst().moves().getFirst().oldAttemptId()).isNull();
     var copies =
         near.catalog.segment(stored).locations().stream().filter(at -> at.index() == 2).toList();
-    assertThat(copies).extracting(Location::originId).containsExactly("disk-c");
+    assertThat(copies).extracting(ShardLocation::originId).containsExactly("disk-c");
     assertThat(copies).doesNotContain(stored.segment().locations().get(2));
   }
 
   @Test
   @DisplayName("T16: where nothing can take it, a shard on a bad sector is not forgotten")
   void aShardOnABadSectorWaitsForRoomInTheQueue() throws Exception {
-    var stored = near.keep(HealFixture.segment(new Layout(6, 2), SIZE, 1));
+    var stored = near.keep(HealFixture.segment(new ErasureLayout(6, 2), SIZE, 1));
     near.origins.disk("disk-c").onBadSectors.add(stored.name(2));
     near.origins.disk("disk-c").full = true;
     pass(LOOK);
-    task(stored, "read", HealFixture.damages(stored, Evidence.ABSENT, 2));
+    task(stored, "read", HealFixture.damages(stored, ShardStatus.ABSENT, 2));
     assertThat(healed().outcome()).isEqualTo("retry");
     assertThat(near.catalog.moves).isEmpty();
   }
@@ -306,7 +306,7 @@ class HealAbsenceTest {
     Objects.requireNonNull(near.catalog.absences.rebuilds.poll(10, SECONDS));
     var report = pass(Duration.ofSeconds(10));
     assertThat(report.code()).isEqualTo("TOO_MANY_ABSENT");
-    task(stored, "absent", HealFixture.damages(stored, Evidence.ABSENT, 0, 1, 2));
+    task(stored, "absent", HealFixture.damages(stored, ShardStatus.ABSENT, 0, 1, 2));
     var end = healed();
     assertThat(end.outcome()).as("it may come back").isEqualTo("retry");
     assertThat(near.catalog.moves).isEmpty();
@@ -323,12 +323,12 @@ class HealAbsenceTest {
     for (int index : new int[] {0, 5}) {
       near.origins.disk("disk-" + (char) ('a' + index)).flip(stored.name(index), 100_000);
     }
-    task(stored, "scan", HealFixture.damages(stored, Evidence.CORRUPT, 0, 5));
+    task(stored, "scan", HealFixture.damages(stored, ShardStatus.CORRUPT, 0, 5));
     assertThat(healed().outcome()).isEqualTo("retry");
     near.origins.disk("disk-d").flip(stored.name(3), 100_000);
     near.origins.disk("disk-c").down = false;
     passUntil("disk-c", "here");
-    task(stored, "scan", HealFixture.damages(stored, Evidence.CORRUPT, 0, 3, 5));
+    task(stored, "scan", HealFixture.damages(stored, ShardStatus.CORRUPT, 0, 3, 5));
     assertThat(healed().outcome()).as("one more is one too many").isEqualTo("unrecoverable");
     assertThat(near.catalog.moves).isEmpty();
   }
@@ -336,7 +336,7 @@ class HealAbsenceTest {
   @Test
   @DisplayName("no free failure domain: the heal ends, the report says so, nothing is written")
   void withoutASpareDomainItWaits() throws Exception {
-    var stored = near.keep(HealFixture.segment(new Layout(6, 2), SIZE, 1));
+    var stored = near.keep(HealFixture.segment(new ErasureLayout(6, 2), SIZE, 1));
     near.catalog.absences.opened = new RebuildsOpened(0, 1, 0, null);
     near.origins.disk("disk-c").down = true;
     rebuildAfter(Duration.ofSeconds(10));
@@ -345,7 +345,7 @@ class HealAbsenceTest {
     var report = pass(Duration.ofSeconds(10));
     assertThat(report.code()).isEqualTo("NO_SPARE_DOMAIN");
     assertThat(report.segments()).isEqualTo(1);
-    task(stored, "absent", HealFixture.damages(stored, Evidence.ABSENT, 2));
+    task(stored, "absent", HealFixture.damages(stored, ShardStatus.ABSENT, 2));
     var end = healed();
     assertThat(end.outcome()).isEqualTo("healthy");
     assertThat(end.reason()).startsWith("NO_SPARE_DOMAIN");
@@ -362,14 +362,14 @@ class HealAbsenceTest {
     var saved = new LinkedBlockingQueue<SaveDrain>();
     var evening = new Drain("*", "running", null, Instant.EPOCH, 0, 0, 0, 0);
     var full = new OriginUsage("disk-a", new Usage(1L << 38, 0, 1));
-    var bus = near.world().bus();
-    bus.answer(LIST_DRAINS, _ -> Future.succeededFuture(new Drains(List.of(evening))));
-    bus.answer(COUNT_USAGE, _ -> Future.succeededFuture(new Usages(List.of(full))));
-    bus.answer(OPEN_MOVES, _ -> Future.succeededFuture(new MovesOpened(1, 0)));
-    bus.answer(
+    var bus = near.env().bus();
+    bus.handle(LIST_DRAINS, _ -> Future.succeededFuture(new Drains(List.of(evening))));
+    bus.handle(COUNT_USAGE, _ -> Future.succeededFuture(new Usages(List.of(full))));
+    bus.handle(OPEN_MOVES, _ -> Future.succeededFuture(new MovesOpened(1, 0)));
+    bus.handle(
         SAVE_DRAIN,
-        wish -> {
-          saved.add(wish);
+        request -> {
+          saved.add(request);
           return Future.succeededFuture(new Drains(List.of()));
         });
     await(bus.registered());
@@ -381,13 +381,15 @@ class HealAbsenceTest {
   }
 
   /// Has another copy of shard 2 on `disk-h`.
-  private Location addCopy(StoredSegment stored) {
+  private ShardLocation addCopy(StoredSegment stored) {
     var row = Objects.requireNonNull(near.catalog.rows.get(stored.writeId()));
     var locations = new ArrayList<>(row.segment().locations());
-    var added = new Location(2, "00000000000000bb0000000000000001", "disk-h", "1".repeat(16), true);
+    var added =
+        new ShardLocation(2, "00000000000000bb0000000000000001", "disk-h", "1".repeat(16), true);
     locations.add(added);
     near.catalog.rows.put(stored.writeId(), CatalogTwin.with(row, locations));
-    var name = Names.shard(WriteId.parse(stored.writeId()), 2, WriteId.parse(added.attemptId()));
+    var name =
+        StoragePaths.shard(WriteId.parse(stored.writeId()), 2, WriteId.parse(added.attemptId()));
     near.origins.disk("disk-h").files.put(name, stored.files().get(2));
     return added;
   }
@@ -408,18 +410,18 @@ class HealAbsenceTest {
   @Test
   @DisplayName("a shard that is there twice gives way to one that is there nowhere")
   void aSurplusCopyMakesRoom() throws Exception {
-    var stored = near.keep(HealFixture.segment(new Layout(5, 2), SIZE, 1));
+    var stored = near.keep(HealFixture.segment(new ErasureLayout(5, 2), SIZE, 1));
     addCopy(stored);
     near.origins.disk("disk-d").down = true;
     rebuildAfter(Duration.ofSeconds(10));
     passUntil("disk-d", "absent");
     Objects.requireNonNull(near.catalog.absences.rebuilds.poll(10, SECONDS));
-    task(stored, "absent", HealFixture.damages(stored, Evidence.ABSENT, 3));
+    task(stored, "absent", HealFixture.damages(stored, ShardStatus.ABSENT, 3));
     var end = healed();
     assertThat(end.outcome()).as("%s", end.reason()).isEqualTo("healed");
     assertThat(near.catalog.segment(stored).locations())
         .filteredOn(at -> at.originId().equals("disk-h"))
-        .extracting(Location::index)
+        .extracting(ShardLocation::index)
         .containsExactly(3);
   }
 
@@ -474,7 +476,7 @@ class HealAbsenceTest {
     near.origins.disk("disk-h").down = false;
     passUntil("disk-h", "returning");
     near.origins.disk("disk-c").flip(stored.name(2), 100_000);
-    var damage = HealFixture.damages(stored, Evidence.CORRUPT, 2);
+    var damage = HealFixture.damages(stored, ShardStatus.CORRUPT, 2);
     task(stored, "scan", damage);
     assertThat(healed().outcome()).as("its sound copy may leave again").isEqualTo("retry");
     assertThat(near.catalog.absences.trims).isEmpty();
@@ -496,11 +498,11 @@ class HealAbsenceTest {
     near.origins.disk("disk-c").flip(stored.name(2), 100_000);
     near.origins.disk("disk-f").down = true;
     passUntil("disk-f", "away");
-    task(stored, "scan", HealFixture.damages(stored, Evidence.CORRUPT, 2));
+    task(stored, "scan", HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
     assertThat(healed().outcome()).as("with a shard out of reach").isEqualTo("retry");
     near.origins.disk("disk-f").down = false;
     passUntil("disk-f", "here");
-    task(stored, "scan", HealFixture.damages(stored, Evidence.CORRUPT, 2));
+    task(stored, "scan", HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
     assertThat(healed().outcome()).as("with all in reach").isEqualTo("retry");
     assertThat(near.catalog.absences.trims).hasSize(2);
   }
@@ -513,7 +515,7 @@ class HealAbsenceTest {
     near.origins.disk("disk-c").flip(stored.name(2), 100_000);
     near.origins.disk("disk-c").down = true;
     passUntil("disk-c", "away");
-    task(stored, "scan", HealFixture.damages(stored, Evidence.CORRUPT, 2));
+    task(stored, "scan", HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
     assertThat(healed().outcome()).isEqualTo("retry");
   }
 }

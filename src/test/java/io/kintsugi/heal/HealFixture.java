@@ -1,15 +1,16 @@
 package io.kintsugi.heal;
 
-import io.kintsugi.contract.CatalogHealContract.Damage;
-import io.kintsugi.contract.Evidence;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.format.Block;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.format.ShardBlock;
 import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.ShardHeader;
-import io.kintsugi.format.Striping;
+import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.twin.Disk;
-import io.kintsugi.twin.StoredSegment;
+import io.kintsugi.heal.repair.FooterLocator;
+import io.kintsugi.testing.Disk;
+import io.kintsugi.testing.StoredSegment;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -18,11 +19,11 @@ import java.util.Map;
 import java.util.stream.IntStream;
 
 /// Segments and their pieces.
-final class HealFixture {
+public final class HealFixture {
   private HealFixture() {}
 
   /// Shard i lies on the i-th of the disks `disk-a`, `disk-b`, ...
-  static StoredSegment segment(Layout layout, int sizeBytes, long counter) {
+  public static StoredSegment segment(ErasureLayout layout, int sizeBytes, long counter) {
     var origins =
         IntStream.range(0, layout.shards()).mapToObj(i -> "disk-" + (char) ('a' + i)).toList();
     return StoredSegment.make(
@@ -35,7 +36,7 @@ final class HealFixture {
         Disk.INCARNATION);
   }
 
-  static List<Damage> damages(StoredSegment stored, Evidence evidence, int... indexes) {
+  public static List<Damage> damages(StoredSegment stored, ShardStatus evidence, int... indexes) {
     return Arrays.stream(indexes)
         .mapToObj(index -> {
           var location = stored.segment().locations().get(index);
@@ -52,13 +53,13 @@ final class HealFixture {
   }
 
   /// Makes a shard that is sound in every block and not what was written.
-  static byte[] forge(StoredSegment stored, int index) {
+  public static byte[] forge(StoredSegment stored, int index) {
     var bytes = stored.files().get(index).clone();
-    var striping = FooterSearch.header(stored.segment(), index).striping();
-    bytes[Striping.FILE_HEADER_BYTES + Striping.HEAD_BYTES + 5] ^= 1;
-    Block.encodeHead(
+    var striping = FooterLocator.header(stored.segment(), index).striping();
+    bytes[StripeLayout.FILE_HEADER_BYTES + StripeLayout.HEAD_BYTES + 5] ^= 1;
+    ShardBlock.encodeHead(
         bytes,
-        Striping.FILE_HEADER_BYTES,
+        StripeLayout.FILE_HEADER_BYTES,
         WriteId.parse(stored.writeId()),
         index,
         stored.segment().layout().k(),
@@ -69,8 +70,8 @@ final class HealFixture {
   }
 
   /// The blocks of shards from one stripe on.
-  static Map<Integer, List<byte[]>> blocks(StoredSegment stored, int first, int... indexes) {
-    var header = FooterSearch.header(stored.segment(), 0);
+  public static Map<Integer, List<byte[]>> blocks(StoredSegment stored, int first, int... indexes) {
+    var header = FooterLocator.header(stored.segment(), 0);
     var striping = header.striping();
     var blocks = new HashMap<Integer, List<byte[]>>();
     for (int index : indexes) {
@@ -85,7 +86,7 @@ final class HealFixture {
     return blocks;
   }
 
-  static Map<Integer, ShardDigest> digests(ShardHeader header, int... indexes) {
+  public static Map<Integer, ShardDigest> digests(ShardHeader header, int... indexes) {
     var digests = new HashMap<Integer, ShardDigest>();
     for (int index : indexes) {
       digests.put(index, new ShardDigest(header.withIndex(index)));

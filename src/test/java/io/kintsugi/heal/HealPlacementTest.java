@@ -3,27 +3,27 @@ package io.kintsugi.heal;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogHealContract.Damage;
-import io.kintsugi.contract.CatalogHealContract.HealTask;
-import io.kintsugi.contract.CatalogHealContract.SettleHeal;
-import io.kintsugi.contract.CatalogRegistryContract;
-import io.kintsugi.contract.CatalogRegistryContract.Drain;
-import io.kintsugi.contract.CatalogRegistryContract.Drains;
-import io.kintsugi.contract.CatalogRegistryContract.MovesOpened;
-import io.kintsugi.contract.CatalogRegistryContract.OpenMoves;
-import io.kintsugi.contract.Evidence;
+import io.kintsugi.common.PlacementHash;
 import io.kintsugi.contract.HealContract;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Location;
-import io.kintsugi.contract.OriginContract.Place;
-import io.kintsugi.contract.Priority;
-import io.kintsugi.contract.Subsystem;
-import io.kintsugi.format.Names;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
+import io.kintsugi.contract.catalog.CatalogHealContract.SettleHeal;
+import io.kintsugi.contract.catalog.CatalogRegistryContract;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.Drain;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.Drains;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.MovesOpened;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.OpenMoves;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.origin.OriginContract.Place;
+import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.route.Spread;
-import io.kintsugi.twin.CatalogTwin;
-import io.kintsugi.twin.Neighbours;
-import io.kintsugi.twin.StoredSegment;
+import io.kintsugi.testing.CatalogTwin;
+import io.kintsugi.testing.Neighbours;
+import io.kintsugi.testing.StoredSegment;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -55,7 +55,7 @@ class HealPlacementTest {
   /// Segments that find no free failure domain.
   private volatile long waiting;
 
-  @TempDir private Path folder;
+  @TempDir private Path directory;
 
   @BeforeEach
   void deployNeighbours() throws Exception {
@@ -72,7 +72,7 @@ class HealPlacementTest {
   }
 
   private void deploy() throws Exception {
-    var keyFile = Files.writeString(folder.resolve("cluster.key"), StoredSegment.KEY_HEX + "\n");
+    var keyFile = Files.writeString(directory.resolve("cluster.key"), StoredSegment.KEY_HEX + "\n");
     var config = new JsonObject().put("keyFile", keyFile.toString());
     await(vertx.deployVerticle(new HealVerticle(), new DeploymentOptions().setConfig(config)));
   }
@@ -81,15 +81,15 @@ class HealPlacementTest {
   private void drain(String origin) throws Exception {
     near.origins.draining.add(origin);
     near.origins.disk(origin).draining = true;
-    var bus = near.world().bus();
+    var bus = near.env().bus();
     var drain = new Drain(origin, "running", null, Instant.EPOCH, 1, 1, 0, 0);
-    bus.answer(
+    bus.handle(
         CatalogRegistryContract.LIST_DRAINS,
         _ -> Future.succeededFuture(new Drains(List.of(drain))));
-    bus.answer(
+    bus.handle(
         CatalogRegistryContract.OPEN_MOVES,
-        question -> {
-          opened.add(question);
+        request -> {
+          opened.add(request);
           return Future.succeededFuture(new MovesOpened(0, waiting));
         });
     await(bus.registered());
@@ -121,12 +121,12 @@ class HealPlacementTest {
     return Objects.requireNonNull(near.catalog.settled.poll(20, SECONDS), "it was not settled");
   }
 
-  private StoredSegment keep(Layout layout, int sizeBytes) {
+  private StoredSegment keep(ErasureLayout layout, int sizeBytes) {
     return near.keep(HealFixture.segment(layout, sizeBytes, 1));
   }
 
   private List<String> places(StoredSegment stored) {
-    return near.catalog.segment(stored).locations().stream().map(Location::originId).toList();
+    return near.catalog.segment(stored).locations().stream().map(ShardLocation::originId).toList();
   }
 
   private Place asked() {
@@ -137,10 +137,10 @@ class HealPlacementTest {
   @ValueSource(strings = {"RoundRobin", "CostAware", "LatencyAware", "LeastLoaded", "SizeBased"})
   @DisplayName("C1: what is mended goes by the strategy of its bucket")
   void theBucketsStrategyCounts(String strategy) throws Exception {
-    var stored = keep(new Layout(2, 1), SIZE);
+    var stored = keep(new ErasureLayout(2, 1), SIZE);
     near.origins.disk("disk-b").full = true;
     near.origins.disk("disk-b").files.clear();
-    var end = heal(stored, "scan", strategy, HealFixture.damages(stored, Evidence.MISSING, 1));
+    var end = heal(stored, "scan", strategy, HealFixture.damages(stored, ShardStatus.MISSING, 1));
     assertThat(end.outcome()).isEqualTo("healed");
     assertThat(asked().strategy()).isEqualTo(strategy);
     assertThat(asked().repair()).isTrue();
@@ -151,12 +151,12 @@ class HealPlacementTest {
   @Test
   @DisplayName("C1: under ConsistentHash what is mended goes to the next origin of its key")
   void theKeySaysWhereItIsMended() throws Exception {
-    var stored = keep(new Layout(1, 2), SMALL);
+    var stored = keep(new ErasureLayout(1, 2), SMALL);
     near.origins.disk("disk-b").full = true;
     near.origins.disk("disk-b").files.clear();
-    heal(stored, "scan", "ConsistentHash", HealFixture.damages(stored, Evidence.MISSING, 1));
+    heal(stored, "scan", "ConsistentHash", HealFixture.damages(stored, ShardStatus.MISSING, 1));
     assertThat(asked().strategy()).isEqualTo("ConsistentHash");
-    assertThat(asked().spread()).isEqualTo(Spread.of("photos", "key-1", 0));
+    assertThat(asked().spread()).isEqualTo(PlacementHash.of("photos", "key-1", 0));
     assertThat(asked().sizeBytes()).as("small ones count as the smallest").isZero();
   }
 
@@ -164,7 +164,7 @@ class HealPlacementTest {
   @ValueSource(ints = {SMALL, SIZE})
   @DisplayName("C6: a copy of which every other origin has one is given up, and nothing is written")
   void aCopyTooManyIsGivenUp(int size) throws Exception {
-    var stored = keep(new Layout(1, 3), size);
+    var stored = keep(new ErasureLayout(1, 3), size);
     near.origins.enough = 3;
     drain("disk-b");
     var end = heal(stored, "drain", "Replicated", List.of());
@@ -185,7 +185,7 @@ class HealPlacementTest {
   @Test
   @DisplayName("C3: never are fewer copies left than replication_factor says")
   void whatIsNeededStays() throws Exception {
-    var stored = keep(new Layout(1, 3), SMALL);
+    var stored = keep(new ErasureLayout(1, 3), SMALL);
     near.origins.enough = 4;
     drain("disk-b");
     var end = heal(stored, "drain", "Replicated", List.of());
@@ -197,7 +197,7 @@ class HealPlacementTest {
   @Test
   @DisplayName("C6: a copy that is to stay and is rotten is mended before another is given up")
   void whatStaysIsSoundFirst() throws Exception {
-    var stored = keep(new Layout(1, 3), SIZE);
+    var stored = keep(new ErasureLayout(1, 3), SIZE);
     near.origins.disk("disk-a").flip(stored.name(0), 100_000);
     near.origins.enough = 3;
     drain("disk-b");
@@ -211,7 +211,7 @@ class HealPlacementTest {
   @Test
   @DisplayName("C6: while one of the others is away, nothing is given up")
   void nothingIsGivenUpForWhatCannotBeSeen() throws Exception {
-    var stored = keep(new Layout(1, 3), SMALL);
+    var stored = keep(new ErasureLayout(1, 3), SMALL);
     near.origins.enough = 1;
     drain("disk-b");
     near.origins.disk("disk-d").down = true;
@@ -223,7 +223,7 @@ class HealPlacementTest {
   @Test
   @DisplayName("C6: where an origin has no copy yet, the copy goes there")
   void aFreeOriginGetsTheCopy() throws Exception {
-    var stored = keep(new Layout(1, 2), SIZE);
+    var stored = keep(new ErasureLayout(1, 2), SIZE);
     near.origins.enough = 1;
     drain("disk-b");
     var end = heal(stored, "drain", "Replicated", List.of());
@@ -235,10 +235,10 @@ class HealPlacementTest {
   @Test
   @DisplayName("C6: what rots on a drained origin is mended there while it can go nowhere else")
   void whatCannotLeaveIsMended() throws Exception {
-    var stored = keep(new Layout(2, 2), SIZE);
+    var stored = keep(new ErasureLayout(2, 2), SIZE);
     near.origins.disk("disk-b").flip(stored.name(1), 100_000);
     drain("disk-b");
-    var damage = HealFixture.damages(stored, Evidence.CORRUPT, 1);
+    var damage = HealFixture.damages(stored, ShardStatus.CORRUPT, 1);
     var end = heal(stored, "scan", "RoundRobin", damage);
     assertThat(end.outcome()).as("%s", end.reason()).isEqualTo("healed");
     assertThat(places(stored)).containsExactly("disk-a", "disk-b", "disk-c", "disk-d");
@@ -247,7 +247,7 @@ class HealPlacementTest {
   @Test
   @DisplayName("C6: what finds no room elsewhere waits in its row, and is not queued anew for ever")
   void whatFindsNoRoomIsTriedLater() throws Exception {
-    var stored = keep(new Layout(2, 2), SIZE);
+    var stored = keep(new ErasureLayout(2, 2), SIZE);
     drain("disk-b");
     assertThat(heal(stored, "drain", "RoundRobin", List.of()).outcome()).isEqualTo("retry");
   }
@@ -255,13 +255,15 @@ class HealPlacementTest {
   @Test
   @DisplayName("C6: of a shard that is there twice the copy goes that is to leave")
   void aDrainedOriginIsNotFilledAgain() throws Exception {
-    var stored = keep(new Layout(2, 1), SIZE);
+    var stored = keep(new ErasureLayout(2, 1), SIZE);
     var row = Objects.requireNonNull(near.catalog.rows.get(stored.writeId()));
     var locations = new ArrayList<>(row.segment().locations());
-    var added = new Location(1, "00000000000000bb0000000000000001", "disk-d", "1".repeat(16), true);
+    var added =
+        new ShardLocation(1, "00000000000000bb0000000000000001", "disk-d", "1".repeat(16), true);
     locations.add(added);
     near.catalog.rows.put(stored.writeId(), CatalogTwin.with(row, locations));
-    var name = Names.shard(WriteId.parse(stored.writeId()), 1, WriteId.parse(added.attemptId()));
+    var name =
+        StoragePaths.shard(WriteId.parse(stored.writeId()), 1, WriteId.parse(added.attemptId()));
     near.origins.disk("disk-d").files.put(name, stored.files().get(1));
     drain("disk-b");
     var end = heal(stored, "surplus", "RoundRobin", List.of());
@@ -275,14 +277,14 @@ class HealPlacementTest {
     waiting = 7;
     drain("disk-b");
     Objects.requireNonNull(opened.poll(20, SECONDS), "it does not look again");
-    var status = await(near.world().bus().ask(HealContract.STATUS, new Subsystem.Ask()));
+    var status = await(near.env().bus().request(HealContract.STATUS, new SubsystemStatus.Ask()));
     assertThat(status.errorMessage()).contains("NO_SPARE_DOMAIN", "7 segments", "disk-b");
   }
 
   @Test
   @DisplayName("C6: what cannot be read is not looked at again and again before others have a turn")
   void whatCannotBeReadLeavesLater() throws Exception {
-    var stored = keep(new Layout(2, 1), SIZE);
+    var stored = keep(new ErasureLayout(2, 1), SIZE);
     near.origins.disk("disk-b").unreadable = true;
     drain("disk-b");
     var end = heal(stored, "drain", "RoundRobin", List.of());
@@ -294,10 +296,11 @@ class HealPlacementTest {
   @Test
   @DisplayName("T16: a bad sector of a drained origin is mended there while no other is free")
   void whatCanNeitherLeaveNorBeReadIsMended() throws Exception {
-    var stored = keep(new Layout(2, 2), SIZE);
+    var stored = keep(new ErasureLayout(2, 2), SIZE);
     near.origins.disk("disk-b").onBadSectors.add(stored.name(1));
     drain("disk-b");
-    var end = heal(stored, "scan", "RoundRobin", HealFixture.damages(stored, Evidence.ABSENT, 1));
+    var end =
+        heal(stored, "scan", "RoundRobin", HealFixture.damages(stored, ShardStatus.ABSENT, 1));
     assertThat(end.outcome()).as("%s", end.reason()).isEqualTo("healed");
     assertThat(places(stored)).containsExactlyInAnyOrder("disk-a", "disk-b", "disk-c", "disk-d");
   }
@@ -305,9 +308,9 @@ class HealPlacementTest {
   @Test
   @DisplayName("T16: a move that meets a bad sector backs off, and does not call it healthy")
   void aMoveDoesNotHammerABadSector() throws Exception {
-    var stored = keep(new Layout(2, 2), SIZE);
+    var stored = keep(new ErasureLayout(2, 2), SIZE);
     near.origins.disk("disk-b").onBadSectors.add(stored.name(1));
-    var damage = HealFixture.damages(stored, Evidence.UNREACHABLE, 1);
+    var damage = HealFixture.damages(stored, ShardStatus.UNREACHABLE, 1);
     var end = heal(stored, "rebalance", "RoundRobin", damage);
     assertThat(end.outcome()).isEqualTo("retry");
     assertThat(end.retryMillis()).isPositive();
@@ -316,7 +319,7 @@ class HealPlacementTest {
   @Test
   @DisplayName("A5: a copy that was given up is not missed by a check of all")
   void whatWasGivenUpIsNotMissed() throws Exception {
-    var stored = keep(new Layout(1, 2), SMALL);
+    var stored = keep(new ErasureLayout(1, 2), SMALL);
     var row = Objects.requireNonNull(near.catalog.rows.get(stored.writeId()));
     near.catalog.rows.put(
         stored.writeId(), CatalogTwin.with(row, row.segment().locations().subList(1, 3)));

@@ -3,19 +3,19 @@ package io.kintsugi.heal;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogContract.OpenSession;
-import io.kintsugi.contract.CatalogHealContract.MoveShards;
-import io.kintsugi.contract.CatalogHealContract.SettleHeal;
-import io.kintsugi.contract.Evidence;
 import io.kintsugi.contract.HealContract;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.OriginContract;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
-import io.kintsugi.contract.Subsystem;
+import io.kintsugi.contract.catalog.CatalogContract.OpenSession;
+import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
+import io.kintsugi.contract.catalog.CatalogHealContract.SettleHeal;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.twin.CatalogTwin.Held;
-import io.kintsugi.twin.Neighbours;
-import io.kintsugi.twin.StoredSegment;
+import io.kintsugi.testing.CatalogTwin.Held;
+import io.kintsugi.testing.Neighbours;
+import io.kintsugi.testing.StoredSegment;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -37,7 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
 class HealSessionTest {
   private static final int SIZE = 3_000_000;
 
-  @TempDir Path folder;
+  @TempDir Path directory;
 
   private final Vertx vertx = Vertx.vertx();
   private final Neighbours near = new Neighbours(10);
@@ -57,7 +57,7 @@ class HealSessionTest {
   }
 
   private String deploy(String life) throws Exception {
-    var keyFile = Files.writeString(folder.resolve("cluster.key"), StoredSegment.KEY_HEX + "\n");
+    var keyFile = Files.writeString(directory.resolve("cluster.key"), StoredSegment.KEY_HEX + "\n");
     var config = new JsonObject().put("keyFile", keyFile.toString()).put("life", life);
     return await(
         vertx.deployVerticle(new HealVerticle(), new DeploymentOptions().setConfig(config)));
@@ -65,9 +65,9 @@ class HealSessionTest {
 
   /// A segment that lacks its first shard, and a task that says so.
   private StoredSegment damaged(int counter) {
-    var stored = near.keep(HealFixture.segment(new Layout(4, 2), SIZE, counter));
+    var stored = near.keep(HealFixture.segment(new ErasureLayout(4, 2), SIZE, counter));
     near.origins.disk("disk-a").files.remove(stored.name(0));
-    near.catalog.damaged(stored, "Background", HealFixture.damages(stored, Evidence.MISSING, 0));
+    near.catalog.damaged(stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
     return stored;
   }
 
@@ -168,12 +168,12 @@ class HealSessionTest {
     for (int i = 0; i < 2; i++) {
       assertThat(near.catalog.sessionsRefused.poll(10, SECONDS)).isNotNull();
     }
-    var told = await(near.world().bus().ask(HealContract.STATUS, new Subsystem.Ask()));
+    var told = await(near.env().bus().request(HealContract.STATUS, new SubsystemStatus.Ask()));
     assertThat(told.errorMessage()).endsWith("the disk of the database is full");
     assertThat(told.status()).isEqualTo("Failed");
     near.catalog.takesNoWrites = false;
     assertThat(near.catalog.claims.poll(10, SECONDS)).isNotNull();
-    told = await(near.world().bus().ask(HealContract.STATUS, new Subsystem.Ask()));
+    told = await(near.env().bus().request(HealContract.STATUS, new SubsystemStatus.Ask()));
     assertThat(told.errorMessage()).isNull();
   }
 
@@ -181,19 +181,19 @@ class HealSessionTest {
   /// soon.
   @Test
   void claimsThatDiedWithTheirOwnerDoNotLengthenTheBackOff() throws Exception {
-    var stored = near.keep(HealFixture.segment(new Layout(4, 2), SIZE, 1));
+    var stored = near.keep(HealFixture.segment(new ErasureLayout(4, 2), SIZE, 1));
     near.origins.disk("disk-a").files.remove(stored.name(0));
     near.origins.disk("disk-b").files.remove(stored.name(1));
     near.origins.disk("disk-d").down = true;
     near.catalog.damaged(
-        stored, "Background", HealFixture.damages(stored, Evidence.MISSING, 0, 1), 5, 0);
+        stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0, 1), 5, 0);
     deploy("life-1");
     var end = settled();
     assertThat(end.outcome()).isEqualTo("retry");
     assertThat(end.attempt()).isEqualTo(5);
     assertThat(end.retryMillis()).isEqualTo(5_000);
     near.catalog.damaged(
-        stored, "Background", HealFixture.damages(stored, Evidence.MISSING, 0, 1), 9, 4);
+        stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0, 1), 9, 4);
     assertThat(settled().retryMillis()).isEqualTo(240_000);
   }
 
@@ -204,12 +204,12 @@ class HealSessionTest {
     var disk = near.origins.disk("disk-c");
     disk.down = true;
     near.catalog.claims.clear();
-    near.world().bus().publish(OriginContract.ORIGIN_CHANGED, disk.state());
+    near.env().bus().publish(OriginContract.ORIGIN_CHANGED, disk.state());
     assertThat(near.catalog.claims.poll(10, SECONDS)).as("it looked up").isNotNull();
     disk.down = false;
-    near.world().bus().publish(OriginContract.ORIGIN_CHANGED, disk.state());
+    near.env().bus().publish(OriginContract.ORIGIN_CHANGED, disk.state());
     assertThat(near.catalog.hastened.poll(10, SECONDS)).isNotNull();
-    near.world().bus().publish(OriginContract.ORIGIN_CHANGED, disk.state());
+    near.env().bus().publish(OriginContract.ORIGIN_CHANGED, disk.state());
     assertThat(near.catalog.hastened.poll(3, SECONDS)).as("it was here all the time").isNull();
   }
 
@@ -221,7 +221,7 @@ class HealSessionTest {
     deploy("life-1");
     Objects.requireNonNull(near.catalog.claims.poll(10, SECONDS));
     near.policy.status = "Stopped";
-    near.policy.publish(near.world());
+    near.policy.publish(near.env());
     var end = settled();
     assertThat(end.outcome()).isEqualTo("interrupted");
     assertThat(near.catalog.moves).isEmpty();

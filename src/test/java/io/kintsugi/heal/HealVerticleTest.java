@@ -5,22 +5,22 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kintsugi.contract.CatalogHealContract.Damage;
-import io.kintsugi.contract.CatalogHealContract.SettleHeal;
-import io.kintsugi.contract.Evidence;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.DamageReported;
 import io.kintsugi.contract.HealContract.HealEnded;
 import io.kintsugi.contract.HealContract.RequestHeal;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Location;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
-import io.kintsugi.contract.Priority;
-import io.kintsugi.contract.Subsystem;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
-import io.kintsugi.twin.Neighbours;
-import io.kintsugi.twin.StoredSegment;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.SettleHeal;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.testing.Neighbours;
+import io.kintsugi.testing.StoredSegment;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -48,7 +48,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class HealVerticleTest {
   private static final int SIZE = 3_000_000;
 
-  @TempDir Path folder;
+  @TempDir Path directory;
 
   private final Vertx vertx = Vertx.vertx();
   private final Neighbours near = new Neighbours(10);
@@ -57,7 +57,7 @@ class HealVerticleTest {
   @BeforeEach
   void deployNeighbours() throws Exception {
     await(vertx.deployVerticle(near));
-    near.world().bus().listen(HealContract.HEAL_ENDED, ended::add);
+    near.env().bus().subscribe(HealContract.HEAL_ENDED, ended::add);
   }
 
   @AfterEach
@@ -74,13 +74,13 @@ class HealVerticleTest {
   }
 
   private String deploy() throws Exception {
-    var keyFile = Files.writeString(folder.resolve("cluster.key"), StoredSegment.KEY_HEX + "\n");
+    var keyFile = Files.writeString(directory.resolve("cluster.key"), StoredSegment.KEY_HEX + "\n");
     var config = new JsonObject().put("keyFile", keyFile.toString());
     return await(
         vertx.deployVerticle(new HealVerticle(), new DeploymentOptions().setConfig(config)));
   }
 
-  private StoredSegment keep(Layout layout, int sizeBytes, int counter) {
+  private StoredSegment keep(ErasureLayout layout, int sizeBytes, int counter) {
     return near.keep(HealFixture.segment(layout, sizeBytes, counter));
   }
 
@@ -129,10 +129,10 @@ class HealVerticleTest {
   @ParameterizedTest(name = "bytes={0}")
   @ValueSource(ints = {0, 1, 4_096, 131_071, 131_072})
   void lostCopiesInPacksAreRebuiltIntoPacks(int sizeBytes) throws Exception {
-    var stored = near.keep(HealFixture.segment(new Layout(1, 2), sizeBytes, 1).packed());
+    var stored = near.keep(HealFixture.segment(new ErasureLayout(1, 2), sizeBytes, 1).packed());
     lose(stored, 0);
     near.origins.disk("disk-c").records.clear();
-    var settled = heal(stored, HealFixture.damages(stored, Evidence.MISSING, 0, 2));
+    var settled = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0, 2));
     assertThat(settled.outcome()).isEqualTo("healed");
     assertWhole(stored);
     for (var location : near.catalog.segment(stored).locations()) {
@@ -144,9 +144,9 @@ class HealVerticleTest {
   /// What is too large for a pack goes on having files, whatever lies beside it.
   @Test
   void lostShardsOfLargeSegmentsAreRebuiltAsFiles() throws Exception {
-    var stored = keep(new Layout(1, 2), 131_073, 1);
+    var stored = keep(new ErasureLayout(1, 2), 131_073, 1);
     lose(stored, 1);
-    heal(stored, HealFixture.damages(stored, Evidence.MISSING, 1));
+    heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 1));
     assertWhole(stored);
     assertThat(near.catalog.segment(stored).locations().get(1).packed()).isNull();
   }
@@ -164,10 +164,10 @@ class HealVerticleTest {
   })
   void lostShardsAreRebuiltByteForByte(
       int k, int m, int sizeBytes, int lost, int lostToo, String strategy) throws Exception {
-    var stored = keep(new Layout(k, m), sizeBytes, 1);
+    var stored = keep(new ErasureLayout(k, m), sizeBytes, 1);
     var lostOnes = lost == lostToo ? new int[] {lost} : new int[] {lost, lostToo};
     lose(stored, lostOnes);
-    var end = heal(stored, HealFixture.damages(stored, Evidence.MISSING, lostOnes));
+    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, lostOnes));
     assertThat(end.outcome()).as("%s", end.reason()).isEqualTo("healed");
     assertWhole(stored);
     var result = Objects.requireNonNull(end.result());
@@ -187,10 +187,10 @@ class HealVerticleTest {
   @ParameterizedTest(name = "byte {0}")
   @CsvSource({"4096", "4200", "266239", "266240", "300000"})
   void aFlippedBitInABlockIsMendedUnderANewNameAndTheEvidenceStays(long offset) throws Exception {
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     flip(stored, 2, offset);
     var rotten = near.origins.disk("disk-c").bytes(stored.name(2));
-    var end = heal(stored, HealFixture.damages(stored, Evidence.CORRUPT, 2));
+    var end = heal(stored, HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
     assertThat(end.outcome()).isEqualTo("healed");
     assertWhole(stored);
     assertThat(near.origins.disk("disk-c").bytes(stored.name(2))).isEqualTo(rotten);
@@ -198,9 +198,9 @@ class HealVerticleTest {
 
   @Test
   void damageInTheManifestAloneIsAManifestRepair() throws Exception {
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     flip(stored, 0, stored.segment().shardBytes() - 40);
-    var end = heal(stored, HealFixture.damages(stored, Evidence.CORRUPT, 0));
+    var end = heal(stored, HealFixture.damages(stored, ShardStatus.CORRUPT, 0));
     assertThat(end.outcome()).isEqualTo("healed");
     assertThat(Objects.requireNonNull(end.result()).strategyUsed()).isEqualTo("ManifestRepair");
     assertWhole(stored);
@@ -208,10 +208,10 @@ class HealVerticleTest {
 
   @Test
   void blocksUnderADamagedManifestAreBuiltFromWhereNothingElseIsLeft() throws Exception {
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     lose(stored, 1, 5);
     flip(stored, 0, stored.segment().shardBytes() - 40);
-    var end = heal(stored, HealFixture.damages(stored, Evidence.CORRUPT, 0, 1, 5));
+    var end = heal(stored, HealFixture.damages(stored, ShardStatus.CORRUPT, 0, 1, 5));
     assertThat(end.outcome()).as("%s", end.reason()).isEqualTo("healed");
     assertThat(Objects.requireNonNull(end.result()).shardsRepaired()).isEqualTo(3);
     assertWhole(stored);
@@ -221,23 +221,23 @@ class HealVerticleTest {
   @CsvSource({"1,0,false", "1,1,false", "2,1,false", "1,0,true", "1,2,true"})
   @DisplayName("A6: what still has its blocks and one footer is mended, though no shard is sound")
   void aDamagedHeaderKeepsNoFooterFromBeingUsed(int k, int m, boolean packed) throws Exception {
-    var made = HealFixture.segment(new Layout(k, m), packed ? 4_000 : SIZE, 1);
+    var made = HealFixture.segment(new ErasureLayout(k, m), packed ? 4_000 : SIZE, 1);
     var stored = near.keep(packed ? made.packed() : made);
     int[] all = IntStream.range(0, k + m).toArray();
     for (int index : all) {
       flip(stored, index, 10);
     }
-    var end = heal(stored, HealFixture.damages(stored, Evidence.CORRUPT, all));
+    var end = heal(stored, HealFixture.damages(stored, ShardStatus.CORRUPT, all));
     assertThat(end.outcome()).as("%s", end.reason()).isEqualTo("healed");
     assertWhole(stored);
   }
 
   @Test
   void aSourceThatRotsWhileItIsReadIsReplacedAndMendedToo() throws Exception {
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     lose(stored, 0);
     near.origins.disk("disk-b").rotOnRead.add(stored.name(1));
-    var end = heal(stored, HealFixture.damages(stored, Evidence.MISSING, 0));
+    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
     assertThat(end.outcome()).as("%s", end.reason()).isEqualTo("healed");
     assertThat(Objects.requireNonNull(end.result()).shardsRepaired()).isEqualTo(2);
     assertWhole(stored);
@@ -245,19 +245,19 @@ class HealVerticleTest {
 
   @Test
   void moreRotThanParityWhileReadingEndsUnrecoverableAndWritesNothing() throws Exception {
-    var stored = keep(new Layout(2, 1), SIZE, 1);
+    var stored = keep(new ErasureLayout(2, 1), SIZE, 1);
     lose(stored, 0);
     near.origins.disk("disk-b").rotOnRead.add(stored.name(1));
-    var end = heal(stored, HealFixture.damages(stored, Evidence.MISSING, 0));
+    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
     assertThat(end.outcome()).isEqualTo("unrecoverable");
     assertThat(near.catalog.moves).isEmpty();
   }
 
   @Test
   void beyondParityIsUnrecoverableAndTriedSeldom() throws Exception {
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     lose(stored, 0, 1, 5);
-    var end = heal(stored, HealFixture.damages(stored, Evidence.MISSING, 0, 1, 5));
+    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0, 1, 5));
     assertThat(end.outcome()).isEqualTo("unrecoverable");
     assertThat(end.retryMillis()).isEqualTo(3_600_000);
     assertThat(end.reason()).isEqualTo("3 of the 4 shards it takes can be read");
@@ -266,10 +266,10 @@ class HealVerticleTest {
 
   @Test
   void aSourceThatIsAwayMakesItARetryAndNotALoss() throws Exception {
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     lose(stored, 0, 1);
     near.origins.disk("disk-d").down = true;
-    var end = heal(stored, HealFixture.damages(stored, Evidence.MISSING, 0, 1));
+    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0, 1));
     assertThat(end.outcome()).isEqualTo("retry");
     assertThat(end.retryMillis()).isEqualTo(5_000);
     assertThat(end.reason()).contains("3 of the 4").contains("1 shard cannot be read now");
@@ -278,10 +278,10 @@ class HealVerticleTest {
 
   @Test
   void aFullTargetIsPassedOverForAnotherOrigin() throws Exception {
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     lose(stored, 3);
     near.origins.disk("disk-d").full = true;
-    var end = heal(stored, HealFixture.damages(stored, Evidence.MISSING, 3));
+    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 3));
     assertThat(end.outcome()).as("%s", end.reason()).isEqualTo("healed");
     assertWhole(stored);
     assertThat(near.catalog.segment(stored).locations().get(3).originId()).isEqualTo("disk-g");
@@ -289,10 +289,10 @@ class HealVerticleTest {
 
   @Test
   void aTargetThatReadsBackWrongIsNeverPointedTo() throws Exception {
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     lose(stored, 3);
     near.origins.disk("disk-d").scribbles = true;
-    var end = heal(stored, HealFixture.damages(stored, Evidence.MISSING, 3));
+    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 3));
     assertThat(end.outcome()).isEqualTo("healed");
     assertWhole(stored);
     assertThat(near.catalog.segment(stored).locations().get(3).originId()).isNotEqualTo("disk-d");
@@ -301,9 +301,9 @@ class HealVerticleTest {
   @Test
   void withVerificationOffNothingIsReadBack() throws Exception {
     near.policy.heal = new HealPolicy(1, 8, 300_000, true, false, Map.of(), 8, 100);
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     lose(stored, 3);
-    var end = heal(stored, HealFixture.damages(stored, Evidence.MISSING, 3));
+    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 3));
     assertThat(end.outcome()).isEqualTo("healed");
     assertWhole(stored);
     assertThat(near.origins.verified).noneMatch(look -> look.startsWith("FORENSIC"));
@@ -314,10 +314,10 @@ class HealVerticleTest {
 
   @Test
   void aSourceWrittenWrongFromTheStartIsFoundByTheManifestsHash() throws Exception {
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     lose(stored, 0);
     near.origins.disk("disk-b").files.put(stored.name(1), HealFixture.forge(stored, 1));
-    var end = heal(stored, HealFixture.damages(stored, Evidence.MISSING, 0));
+    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
     assertThat(end.outcome()).as("%s", end.reason()).isEqualTo("healed");
     assertThat(Objects.requireNonNull(end.result()).shardsRepaired()).isEqualTo(2);
     assertWhole(stored);
@@ -325,12 +325,12 @@ class HealVerticleTest {
 
   @Test
   void whatDoesNotHashToTheManifestIsNeverFinishedNorPointedTo() throws Exception {
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     lose(stored, 0);
     var disk = near.origins.disk("disk-b");
     disk.files.put(stored.name(1), HealFixture.forge(stored, 1));
     disk.lies = true;
-    var end = heal(stored, HealFixture.damages(stored, Evidence.MISSING, 0));
+    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
     assertThat(end.outcome()).isEqualTo("retry");
     assertThat(end.reason()).contains("do not hash");
     assertThat(near.catalog.moves).isEmpty();
@@ -339,14 +339,14 @@ class HealVerticleTest {
 
   @Test
   void aLostClaimIsLeftToItsNewOwner() throws Exception {
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     lose(stored, 0);
     near.catalog.claimsLost = true;
-    near.catalog.damaged(stored, "Background", HealFixture.damages(stored, Evidence.MISSING, 0));
+    near.catalog.damaged(stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
     deploy();
-    var next = keep(new Layout(4, 2), SIZE, 2);
+    var next = keep(new ErasureLayout(4, 2), SIZE, 2);
     near.catalog.damaged(next, "Background", List.of());
-    near.world().bus().publish(HealContract.DAMAGE_REPORTED, new DamageReported("scan", 1));
+    near.env().bus().publish(HealContract.DAMAGE_REPORTED, new DamageReported("scan", 1));
     var end = settled();
     assertThat(end.outcome()).isEqualTo("healthy");
     assertThat(near.catalog.segment(stored)).isEqualTo(stored.segment());
@@ -354,9 +354,9 @@ class HealVerticleTest {
 
   @Test
   void aSegmentThatDiedMeanwhileIsGone() throws Exception {
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     lose(stored, 0);
-    near.catalog.damaged(stored, "Background", HealFixture.damages(stored, Evidence.MISSING, 0));
+    near.catalog.damaged(stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
     near.catalog.rows.clear();
     deploy();
     assertThat(settled().outcome()).isEqualTo("gone");
@@ -365,7 +365,7 @@ class HealVerticleTest {
   @Test
   @DisplayName("what a compaction has moved is not taken for deleted")
   void aRecordThatWasMovedMeanwhileIsNotGone() throws Exception {
-    var stored = near.keep(HealFixture.segment(new Layout(1, 2), 4_096, 1).packed());
+    var stored = near.keep(HealFixture.segment(new ErasureLayout(1, 2), 4_096, 1).packed());
     lose(stored, 0);
     near.catalog.beforeMove =
         move -> {
@@ -373,27 +373,27 @@ class HealVerticleTest {
           near.catalog.swap(
               stored.writeId(),
               old.attemptId(),
-              new Location(
+              new ShardLocation(
                   0, "b".repeat(32), old.originId(), old.incarnation(), true, old.packed()));
         };
-    var end = heal(stored, HealFixture.damages(stored, Evidence.MISSING, 0));
+    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
     assertThat(end.outcome()).isEqualTo("retry");
   }
 
   @Test
   @DisplayName("A5: who asks for a heal is not told of one that left out what nobody had reported")
   void aHealOnDemandMendsMoreThanWasReported() throws Exception {
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     lose(stored, 0);
     flip(stored, 5, 100_000);
-    var end = heal(stored, "OnDemand", HealFixture.damages(stored, Evidence.MISSING, 0));
+    var end = heal(stored, "OnDemand", HealFixture.damages(stored, ShardStatus.MISSING, 0));
     assertThat(end.outcome()).isEqualTo("healed");
     assertWhole(stored);
   }
 
   @Test
   void aCheckOnDemandSeesEveryShardAndFindsNothingWrong() throws Exception {
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     var end = heal(stored, "OnDemand", List.of());
     assertThat(end.outcome()).isEqualTo("healthy");
     assertThat(end.verified()).isTrue();
@@ -402,7 +402,7 @@ class HealVerticleTest {
 
   @Test
   void aCheckOnDemandFindsWhatNobodyReported() throws Exception {
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     flip(stored, 4, 5000);
     var end = heal(stored, "OnDemand", List.of());
     assertThat(end.outcome()).isEqualTo("healed");
@@ -413,7 +413,7 @@ class HealVerticleTest {
   @Test
   void whatWasNotReadBackIsNotCalledVerified() throws Exception {
     near.policy.heal = new HealPolicy(1, 8, 300_000, true, false, Map.of(), 8, 100);
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     flip(stored, 4, 5000);
     var end = heal(stored, "OnDemand", List.of());
     assertThat(end.outcome()).isEqualTo("healed");
@@ -422,7 +422,7 @@ class HealVerticleTest {
 
   @Test
   void aCheckOnDemandDoesNotCallWhatItCannotSeeHealthy() throws Exception {
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     near.origins.disk("disk-f").down = true;
     var end = heal(stored, "OnDemand", List.of());
     assertThat(end.outcome()).isEqualTo("retry");
@@ -431,11 +431,11 @@ class HealVerticleTest {
 
   @Test
   void aShardOfAReplacedOriginIsRebuiltThereUnderItsNewIncarnation() throws Exception {
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     var disk = near.origins.disk("disk-a");
     disk.files.clear();
     disk.incarnation = "2".repeat(16);
-    var end = heal(stored, HealFixture.damages(stored, Evidence.MISSING, 0));
+    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
     assertThat(end.outcome()).isEqualTo("healed");
     assertWhole(stored);
     var location = near.catalog.segment(stored).locations().getFirst();
@@ -446,24 +446,25 @@ class HealVerticleTest {
   @Test
   void anEmergencyDoesNotWaitForASourceThatHangs() throws Exception {
     near.policy.heal = new HealPolicy(1, 8, 3_000, true, true, Map.of(), 8, 100);
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     lose(stored, 0);
     near.origins.disk("disk-b").hangOnRead.add(stored.name(1));
-    var end = heal(stored, "Emergency", HealFixture.damages(stored, Evidence.MISSING, 0));
+    var end = heal(stored, "Emergency", HealFixture.damages(stored, ShardStatus.MISSING, 0));
     assertThat(end.outcome()).as("%s", end.reason()).isEqualTo("healed");
     assertWhole(stored);
   }
 
   @Test
   void oneTaskThatCannotBeDoneDoesNotHoldUpTheOthers() throws Exception {
-    var hopeless = keep(new Layout(2, 1), SIZE, 1);
+    var hopeless = keep(new ErasureLayout(2, 1), SIZE, 1);
     lose(hopeless, 0, 1);
     near.catalog.damaged(
-        hopeless, "Background", HealFixture.damages(hopeless, Evidence.MISSING, 0, 1));
+        hopeless, "Background", HealFixture.damages(hopeless, ShardStatus.MISSING, 0, 1));
     for (int i = 2; i < 8; i++) {
-      var stored = keep(new Layout(2, 1), 300_000, i);
+      var stored = keep(new ErasureLayout(2, 1), 300_000, i);
       lose(stored, 1);
-      near.catalog.damaged(stored, "Background", HealFixture.damages(stored, Evidence.MISSING, 1));
+      near.catalog.damaged(
+          stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 1));
     }
     near.policy.heal = new HealPolicy(1, 2, 300_000, true, true, Map.of(), 8, 100);
     deploy();
@@ -478,16 +479,18 @@ class HealVerticleTest {
   @Test
   void aStoppedSystemHealsNothingUntilItIsStarted() throws Exception {
     near.policy.status = "Stopped";
-    var stored = keep(new Layout(4, 2), SIZE, 1);
+    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     lose(stored, 0);
-    near.catalog.damaged(stored, "Background", HealFixture.damages(stored, Evidence.MISSING, 0));
+    near.catalog.damaged(stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
     deploy();
-    near.world().bus().publish(HealContract.DAMAGE_REPORTED, new DamageReported("scan", 1));
-    assertThat(await(near.world().bus().ask(HealContract.STATUS, new Subsystem.Ask())).status())
+    near.env().bus().publish(HealContract.DAMAGE_REPORTED, new DamageReported("scan", 1));
+    assertThat(
+            await(near.env().bus().request(HealContract.STATUS, new SubsystemStatus.Ask()))
+                .status())
         .isEqualTo("Stopped");
     assertThat(near.catalog.claims.poll(300, MILLISECONDS)).isNull();
     near.policy.status = "Running";
-    near.policy.publish(near.world());
+    near.policy.publish(near.env());
     assertThat(settled().outcome()).isEqualTo("healed");
   }
 
@@ -504,7 +507,7 @@ class HealVerticleTest {
   void aRequestIsCheckedBeforeItIsQueued() throws Exception {
     deploy();
     assertThat(near.catalog.claims.poll(20, SECONDS)).as("it knows its policy").isNotNull();
-    var stored = keep(new Layout(1, 1), 1000, 1);
+    var stored = keep(new ErasureLayout(1, 1), 1000, 1);
     var key = stored.row().key();
     assertRefused(
         new RequestHeal("photos", key, null, Priority.HIGH, "Sometime", 3),
@@ -520,9 +523,9 @@ class HealVerticleTest {
         "no such key");
     var request =
         await(
-            near.world()
+            near.env()
                 .bus()
-                .ask(
+                .request(
                     HealContract.REQUEST_HEAL,
                     new RequestHeal("photos", key, null, Priority.LOW, "emergency", 3)));
     assertThat(request.status()).isEqualTo("Queued");
@@ -530,10 +533,10 @@ class HealVerticleTest {
     assertThat(near.catalog.requests.getLast().capacity()).isEqualTo(100);
   }
 
-  private void assertRefused(RequestHeal wish, FailureCode code, String word) {
-    assertThatThrownBy(() -> await(near.world().bus().ask(HealContract.REQUEST_HEAL, wish)))
+  private void assertRefused(RequestHeal request, FailureCode code, String word) {
+    assertThatThrownBy(() -> await(near.env().bus().request(HealContract.REQUEST_HEAL, request)))
         .isInstanceOfSatisfying(
-            Failure.class,
+            KintsugiException.class,
             failure -> {
               assertThat(failure.code()).isEqualTo(code);
               assertThat(failure.text()).contains(word);

@@ -4,19 +4,19 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogHealContract.ClaimHeals;
-import io.kintsugi.contract.CatalogHealContract.RenewHeal;
-import io.kintsugi.contract.CatalogHealContract.SettleHeal;
-import io.kintsugi.contract.Evidence;
-import io.kintsugi.contract.Layout;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.LoadReported;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
+import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
+import io.kintsugi.contract.catalog.CatalogHealContract.SettleHeal;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.core.SimulatedTime;
+import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.KeyRing;
-import io.kintsugi.kernel.SimulatedTime;
-import io.kintsugi.kernel.VertxWorld;
-import io.kintsugi.twin.Neighbours;
-import io.kintsugi.twin.StoredSegment;
+import io.kintsugi.testing.Neighbours;
+import io.kintsugi.testing.StoredSegment;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -43,14 +43,14 @@ class HealerTimeTest {
   /// A healer that lives in simulated time.
   private static final class Timed extends VerticleBase {
     private @Nullable SimulatedTime time;
-    private @Nullable Healer healer;
+    private @Nullable HealScheduler healer;
 
     @Override
     public Future<?> start() {
-      var real = VertxWorld.of(vertx, new JsonObject());
+      var real = VertxEnvironment.of(vertx, new JsonObject());
       var simulated = new SimulatedTime(real);
       time = simulated;
-      var healing = new Healer(simulated, KeyRing.of(StoredSegment.KEY), "life-1");
+      var healing = new HealScheduler(simulated, KeyRing.of(StoredSegment.KEY), "life-1");
       healer = healing;
       healing.start();
       return real.bus().registered();
@@ -86,9 +86,9 @@ class HealerTimeTest {
   }
 
   private StoredSegment damaged(int counter, String mode) {
-    var stored = near.keep(HealFixture.segment(new Layout(4, 2), SIZE, counter));
+    var stored = near.keep(HealFixture.segment(new ErasureLayout(4, 2), SIZE, counter));
     near.origins.disk("disk-a").files.remove(stored.name(0));
-    near.catalog.damaged(stored, mode, HealFixture.damages(stored, Evidence.MISSING, 0));
+    near.catalog.damaged(stored, mode, HealFixture.damages(stored, ShardStatus.MISSING, 0));
     return stored;
   }
 
@@ -167,7 +167,7 @@ class HealerTimeTest {
   private void startUnderLoad() throws Exception {
     await(vertx.deployVerticle(timed));
     Objects.requireNonNull(near.catalog.claims.poll(10, SECONDS));
-    near.world()
+    near.env()
         .bus()
         .publish(ObjectContract.LOAD_REPORTED, new LoadReported("node-1/1", 4, 200, 2, 9));
     // The report travels on a road of its own; a question behind it tells that it is there.
@@ -202,12 +202,13 @@ class HealerTimeTest {
   void whatWasClaimedAheadGoesBackWhenNoWorkerBecomesFree() throws Exception {
     near.policy.heal = new HealPolicy(1, 4, 300_000, true, true, Map.of(), 4, 100);
     for (int i = 1; i <= 30; i++) {
-      var stored = near.keep(HealFixture.segment(new Layout(4, 2), 400_000, i));
+      var stored = near.keep(HealFixture.segment(new ErasureLayout(4, 2), 400_000, i));
       near.origins.disk("disk-a").files.remove(stored.name(0));
       if (i > 6) {
         near.origins.disk("disk-b").hangOnRead.add(stored.name(1));
       }
-      near.catalog.damaged(stored, "Background", HealFixture.damages(stored, Evidence.MISSING, 0));
+      near.catalog.damaged(
+          stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
     }
     await(vertx.deployVerticle(timed));
     for (int step = 0; step < STEPS && near.catalog.due.size() >= 30 - 6 - 4; step++) {

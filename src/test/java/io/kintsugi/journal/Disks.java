@@ -1,23 +1,23 @@
 package io.kintsugi.journal;
 
-import io.kintsugi.contract.Done;
-import io.kintsugi.contract.OriginContract;
-import io.kintsugi.contract.OriginContract.Leaves;
-import io.kintsugi.contract.OriginContract.OriginState;
-import io.kintsugi.contract.OriginContract.Origins;
-import io.kintsugi.contract.OriginContract.Packs;
-import io.kintsugi.contract.OriginJournalContract;
-import io.kintsugi.contract.OriginJournalContract.AppendJournal;
-import io.kintsugi.contract.OriginJournalContract.JournalAppended;
-import io.kintsugi.contract.OriginJournalContract.JournalBytes;
-import io.kintsugi.contract.OriginJournalContract.JournalFile;
-import io.kintsugi.contract.OriginJournalContract.JournalFiles;
-import io.kintsugi.contract.OriginJournalContract.ReadJournal;
-import io.kintsugi.contract.OriginJournalContract.RemoveJournal;
-import io.kintsugi.kernel.Bus;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
-import io.kintsugi.kernel.Payload;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.Leaves;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Origins;
+import io.kintsugi.contract.origin.OriginContract.Packs;
+import io.kintsugi.contract.origin.OriginJournalContract;
+import io.kintsugi.contract.origin.OriginJournalContract.AppendJournal;
+import io.kintsugi.contract.origin.OriginJournalContract.JournalAppended;
+import io.kintsugi.contract.origin.OriginJournalContract.JournalBytes;
+import io.kintsugi.contract.origin.OriginJournalContract.JournalFile;
+import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
+import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
+import io.kintsugi.contract.origin.OriginJournalContract.RemoveJournal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.InlineBytes;
+import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Instant;
@@ -47,31 +47,34 @@ final class Disks {
   /// Objects, which do not grow.
   final Set<String> objects = ConcurrentHashMap.newKeySet();
 
-  private final Map<String, Map<String, byte[]>> folders = new ConcurrentSkipListMap<>();
+  private final Map<String, Map<String, byte[]>> directories = new ConcurrentSkipListMap<>();
   private final String cluster;
 
-  Disks(Bus bus, String cluster, int count) {
+  Disks(MessageBus bus, String cluster, int count) {
     this.cluster = cluster;
     for (var id : IntStream.rangeClosed(1, count).mapToObj(i -> "disk-" + i).toList()) {
-      folders.put(id, new ConcurrentSkipListMap<>());
+      directories.put(id, new ConcurrentSkipListMap<>());
       play(bus, id);
     }
-    bus.answer(
+    bus.handle(
         OriginContract.CHECK_ORIGIN, asked -> Future.succeededFuture(state(asked.originId())));
-    bus.answer(OriginContract.LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(states())));
+    bus.handle(OriginContract.LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(states())));
   }
 
-  private void play(Bus bus, String id) {
-    bus.answer(OriginJournalContract.LIST_JOURNAL.at(id), _ -> answer(id, list(id)));
-    bus.answer(OriginJournalContract.READ_JOURNAL.at(id), asked -> answer(id, read(id, asked)));
-    bus.answer(OriginJournalContract.APPEND_JOURNAL.at(id), asked -> append(id, asked));
-    bus.answer(OriginJournalContract.REMOVE_JOURNAL.at(id), asked -> remove(id, asked));
-    bus.answer(OriginContract.LIST_LEAVES.at(id), _ -> answer(id, new Leaves(List.of())));
-    bus.answer(OriginContract.LIST_PACKS.at(id), _ -> answer(id, new Packs(List.of())));
+  private void play(MessageBus bus, String id) {
+    bus.handle(OriginJournalContract.LIST_JOURNAL.at(id), _ -> answer(id, list(id)));
+    bus.handle(OriginJournalContract.READ_JOURNAL.at(id), asked -> answer(id, read(id, asked)));
+    bus.handle(OriginJournalContract.APPEND_JOURNAL.at(id), asked -> append(id, asked));
+    bus.handle(OriginJournalContract.REMOVE_JOURNAL.at(id), asked -> remove(id, asked));
+    bus.handle(OriginContract.LIST_LEAVES.at(id), _ -> answer(id, new Leaves(List.of())));
+    bus.handle(OriginContract.LIST_PACKS.at(id), _ -> answer(id, new Packs(List.of())));
   }
 
   private List<OriginState> states() {
-    return folders.keySet().stream().filter(id -> !removed.contains(id)).map(this::state).toList();
+    return directories.keySet().stream()
+        .filter(id -> !removed.contains(id))
+        .map(this::state)
+        .toList();
   }
 
   private OriginState state(String id) {
@@ -99,17 +102,18 @@ final class Disks {
         List.of());
   }
 
-  private <T> Future<T> answer(String id, T answer) {
+  private <T> Future<T> answer(String id, T response) {
     if (hung.contains(id)) {
       return Promise.<T>promise().future();
     }
     return gone.contains(id)
-        ? Future.failedFuture(Failure.of(FailureCode.UNAVAILABLE, "origin " + id + " is gone"))
-        : Future.succeededFuture(answer);
+        ? Future.failedFuture(
+            KintsugiException.of(FailureCode.UNAVAILABLE, "origin " + id + " is gone"))
+        : Future.succeededFuture(response);
   }
 
   Map<String, byte[]> files(String id) {
-    var files = folders.get(id);
+    var files = directories.get(id);
     if (files == null) {
       throw new IllegalArgumentException("no origin " + id);
     }
@@ -122,13 +126,13 @@ final class Disks {
 
   /// The origins that bear a journal.
   List<String> bearers() {
-    return folders.keySet().stream().filter(id -> !files(id).isEmpty()).toList();
+    return directories.keySet().stream().filter(id -> !files(id).isEmpty()).toList();
   }
 
   /// Everything that lies there, to be put back later.
   Map<String, Map<String, byte[]>> copy() {
     var copy = new TreeMap<String, Map<String, byte[]>>();
-    folders.forEach((id, files) -> copy.put(id, new TreeMap<>(files)));
+    directories.forEach((id, files) -> copy.put(id, new TreeMap<>(files)));
     return copy;
   }
 
@@ -151,7 +155,7 @@ final class Disks {
     var bytes = files(id).getOrDefault(asked.name(), new byte[0]);
     int from = (int) Math.min(bytes.length, asked.offset());
     int to = Math.min(bytes.length, from + asked.lengthBytes());
-    return new JournalBytes(Payload.of(Arrays.copyOfRange(bytes, from, to)));
+    return new JournalBytes(InlineBytes.of(Arrays.copyOfRange(bytes, from, to)));
   }
 
   /// As a real one: bytes that found no room may lie there in part, and the name is taken.
@@ -160,7 +164,8 @@ final class Disks {
     var before = files.getOrDefault(asked.name(), new byte[0]);
     boolean taken = asked.offset() == 0 && files.containsKey(asked.name());
     if (taken || before.length != asked.offset()) {
-      return Future.failedFuture(Failure.of(FailureCode.CONFLICT, asked.name() + " is taken"));
+      return Future.failedFuture(
+          KintsugiException.of(FailureCode.CONFLICT, asked.name() + " is taken"));
     }
     var more = new byte[asked.bytes().sizeBytes()];
     asked.bytes().view().get(more);
@@ -171,12 +176,13 @@ final class Disks {
       files.put(asked.name(), after);
     }
     return full.contains(id)
-        ? Future.failedFuture(Failure.of(FailureCode.STORAGE_ERROR, "origin " + id + " is full"))
+        ? Future.failedFuture(
+            KintsugiException.of(FailureCode.STORAGE_ERROR, "origin " + id + " is full"))
         : answer(id, new JournalAppended(after.length, objects.contains(id) ? true : null));
   }
 
-  private Future<Done> remove(String id, RemoveJournal asked) {
+  private Future<EmptyResponse> remove(String id, RemoveJournal asked) {
     asked.names().forEach(files(id)::remove);
-    return answer(id, new Done());
+    return answer(id, new EmptyResponse());
   }
 }

@@ -9,12 +9,13 @@ import io.kintsugi.contract.JournalContract.JournalView;
 import io.kintsugi.contract.JournalContract.Reach;
 import io.kintsugi.contract.JournalContract.RebuildView;
 import io.kintsugi.contract.JournalContract.StartRebuild;
-import io.kintsugi.contract.Subsystem;
+import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.format.ClusterKey;
-import io.kintsugi.kernel.Bus;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
-import io.kintsugi.kernel.VertxWorld;
+import io.kintsugi.journal.write.ConcurrentWriterDetector;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
@@ -46,9 +47,9 @@ class JournalVerticleTest {
   private static final int DISKS = 8;
   private static final String FIFTEENTH = "000000000000000f";
 
-  @TempDir private Path folder;
+  @TempDir private Path directory;
   private final Vertx vertx = Vertx.vertx();
-  private final Bus bus = VertxWorld.of(vertx, new JsonObject()).bus();
+  private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
   private final PlayedCatalog catalog = new PlayedCatalog(bus, CLUSTER);
   private final Disks disks = new Disks(bus, CLUSTER, DISKS);
   private String deployment = "";
@@ -56,7 +57,7 @@ class JournalVerticleTest {
 
   @BeforeEach
   void begin() throws Exception {
-    Files.writeString(folder.resolve("key"), ClusterKey.parse("5a".repeat(32)).revealHex());
+    Files.writeString(directory.resolve("key"), ClusterKey.parse("5a".repeat(32)).revealHex());
   }
 
   @AfterEach
@@ -67,7 +68,7 @@ class JournalVerticleTest {
   private void start() {
     var config =
         new JsonObject()
-            .put("keyFile", folder.resolve("key").toString())
+            .put("keyFile", directory.resolve("key").toString())
             .put("snapshotBytes", snapshotBytes)
             .put("tendMillis", 50);
     deployment =
@@ -86,15 +87,15 @@ class JournalVerticleTest {
   }
 
   private long reach() {
-    return bus.ask(JournalContract.REACH, new Reach()).await().seq();
+    return bus.request(JournalContract.REACH, new Reach()).await().seq();
   }
 
   private JournalView view() {
-    return bus.ask(JournalContract.GET_JOURNAL, new GetJournal()).await();
+    return bus.request(JournalContract.GET_JOURNAL, new GetJournal()).await();
   }
 
-  private RebuildView rebuild(StartRebuild wish) {
-    bus.ask(JournalContract.START_REBUILD, wish).await();
+  private RebuildView rebuild(StartRebuild request) {
+    bus.request(JournalContract.START_REBUILD, request).await();
     until(() -> {
       var running = view().rebuild();
       return running != null && running.ended() != null;
@@ -177,8 +178,9 @@ class JournalVerticleTest {
     disks.gone.addAll(bearers.subList(0, 2));
     start();
     assertThat(catalog.guards.getLast()).isEqualTo("lost");
-    assertThat(Failure.from(catchThrowable(this::reach)).is(FailureCode.UNAVAILABLE)).isTrue();
-    var health = bus.ask(JournalContract.STATUS, new Subsystem.Ask()).await();
+    assertThat(KintsugiException.from(catchThrowable(this::reach)).is(FailureCode.UNAVAILABLE))
+        .isTrue();
+    var health = bus.request(JournalContract.STATUS, new SubsystemStatus.Ask()).await();
     assertThat(health.errorMessage()).contains("rebuild-catalog");
 
     var ended = rebuild(new StartRebuild(false, false, false));
@@ -290,7 +292,7 @@ class JournalVerticleTest {
     reach();
     stop();
     var id = disks.bearers().iterator().next();
-    var neighbours = new Neighbours(VertxWorld.of(vertx, new JsonObject()), 1);
+    var neighbours = new ConcurrentWriterDetector(VertxEnvironment.of(vertx, new JsonObject()), 1);
     assertThat(neighbours.look().await()).doesNotContain(id);
     disks.files(id).replaceAll((_, bytes) -> Arrays.copyOf(bytes, bytes.length + 1));
     assertThat(neighbours.look().await()).contains(id);
@@ -313,7 +315,7 @@ class JournalVerticleTest {
   }
 
   private @Nullable String trouble() {
-    return bus.ask(JournalContract.STATUS, new Subsystem.Ask()).await().errorMessage();
+    return bus.request(JournalContract.STATUS, new SubsystemStatus.Ask()).await().errorMessage();
   }
 
   @Test
@@ -406,7 +408,7 @@ class JournalVerticleTest {
     start();
     assertThat(catalog.guards.getLast()).isEqualTo("forked");
     var refused = catchThrowable(() -> rebuild(new StartRebuild(false, false, false)));
-    assertThat(Failure.from(refused).is(FailureCode.CONFLICT)).isTrue();
+    assertThat(KintsugiException.from(refused).is(FailureCode.CONFLICT)).isTrue();
     assertThat(rebuild(new StartRebuild(false, false, true)).error()).isNull();
     assertThat(catalog.seqs()).isEqualTo(upTo(5));
   }
@@ -422,7 +424,7 @@ class JournalVerticleTest {
     start();
     assertThat(catalog.guards.getLast()).isEqualTo("forked");
     var refused = catchThrowable(() -> rebuild(new StartRebuild(false, false, false)));
-    assertThat(Failure.from(refused).is(FailureCode.CONFLICT)).isTrue();
+    assertThat(KintsugiException.from(refused).is(FailureCode.CONFLICT)).isTrue();
   }
 
   @Test
@@ -490,7 +492,7 @@ class JournalVerticleTest {
   void aCatalogInUseIsNotRebuilt() {
     start();
     var refused = catchThrowable(() -> rebuild(new StartRebuild(false, false, false)));
-    assertThat(Failure.from(refused).is(FailureCode.CONFLICT)).isTrue();
+    assertThat(KintsugiException.from(refused).is(FailureCode.CONFLICT)).isTrue();
   }
 
   @Test
@@ -555,7 +557,7 @@ class JournalVerticleTest {
   @Test
   void aRecordOfAnotherKeyIsNotBelieved() throws Exception {
     loseAfter(3);
-    Files.writeString(folder.resolve("key"), ClusterKey.parse("6b".repeat(32)).revealHex());
+    Files.writeString(directory.resolve("key"), ClusterKey.parse("6b".repeat(32)).revealHex());
     start();
     var ended = rebuild(new StartRebuild(false, false, false));
     assertThat(ended.error()).contains("no origin holds a journal");
@@ -612,7 +614,7 @@ class JournalVerticleTest {
     IntStream.rangeClosed(1, DISKS).forEach(i -> disks.full.add("disk-" + i));
     catalog.change(1);
     start();
-    var failure = Failure.from(catchThrowable(this::reach));
+    var failure = KintsugiException.from(catchThrowable(this::reach));
     assertThat(failure.is(FailureCode.UNAVAILABLE)).isTrue();
     assertThat(failure.text()).contains("no origin takes the journal");
     assertThat(view().warning()).isNotNull();

@@ -1,24 +1,24 @@
 package io.kintsugi.journal;
 
-import io.kintsugi.contract.CatalogJournalContract;
-import io.kintsugi.contract.CatalogJournalContract.Change;
-import io.kintsugi.contract.CatalogJournalContract.Changes;
-import io.kintsugi.contract.CatalogJournalContract.Contents;
-import io.kintsugi.contract.CatalogJournalContract.GuardState;
-import io.kintsugi.contract.CatalogJournalContract.JournalState;
-import io.kintsugi.contract.CatalogJournalContract.LoadSnapshot;
-import io.kintsugi.contract.CatalogJournalContract.ReadChanges;
-import io.kintsugi.contract.CatalogJournalContract.ReplayChanges;
-import io.kintsugi.contract.CatalogJournalContract.Replayed;
-import io.kintsugi.contract.CatalogJournalContract.SetGuard;
-import io.kintsugi.contract.CatalogJournalContract.SnapshotMade;
-import io.kintsugi.contract.CatalogJournalContract.SnapshotPage;
-import io.kintsugi.contract.CatalogJournalContract.SnapshotRow;
-import io.kintsugi.contract.CatalogJournalContract.Unknown;
-import io.kintsugi.contract.Done;
-import io.kintsugi.kernel.Bus;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
+import io.kintsugi.contract.catalog.CatalogJournalContract.Changes;
+import io.kintsugi.contract.catalog.CatalogJournalContract.Contents;
+import io.kintsugi.contract.catalog.CatalogJournalContract.GuardState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
+import io.kintsugi.contract.catalog.CatalogJournalContract.Replayed;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SetGuard;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotMade;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotPage;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
+import io.kintsugi.contract.catalog.CatalogJournalContract.Unknown;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.List;
@@ -41,19 +41,19 @@ final class PlayedCatalog {
   private volatile long forgotten;
   private volatile boolean rebuilding;
 
-  PlayedCatalog(Bus bus, String cluster) {
+  PlayedCatalog(MessageBus bus, String cluster) {
     this.cluster = cluster;
-    bus.answer(CatalogJournalContract.GET_JOURNAL_STATE, _ -> now(state()));
-    bus.answer(CatalogJournalContract.READ_CHANGES, asked -> now(read(asked)));
-    bus.answer(CatalogJournalContract.SET_GUARD, asked -> now(guard(asked)));
-    bus.answer(CatalogJournalContract.BEGIN_REBUILD, asked -> now(begin(asked.fromEmpty())));
-    bus.answer(CatalogJournalContract.LOAD_SNAPSHOT, asked -> now(load(asked)));
-    bus.answer(CatalogJournalContract.REPLAY_CHANGES, asked -> now(replay(asked)));
-    bus.answer(CatalogJournalContract.FIND_UNKNOWN, asked -> now(new Unknown(asked.writeIds())));
-    bus.answer(CatalogJournalContract.MAKE_SNAPSHOT, _ -> now(make()));
-    bus.answer(CatalogJournalContract.READ_SNAPSHOT, _ -> now(new SnapshotPage(snapshot, null)));
-    bus.answer(CatalogJournalContract.FORGET_CHANGES, asked -> now(forget(asked.upToSeq())));
-    bus.answer(
+    bus.handle(CatalogJournalContract.GET_JOURNAL_STATE, _ -> now(state()));
+    bus.handle(CatalogJournalContract.READ_CHANGES, asked -> now(read(asked)));
+    bus.handle(CatalogJournalContract.SET_GUARD, asked -> now(guard(asked)));
+    bus.handle(CatalogJournalContract.BEGIN_REBUILD, asked -> now(begin(asked.fromEmpty())));
+    bus.handle(CatalogJournalContract.LOAD_SNAPSHOT, asked -> now(load(asked)));
+    bus.handle(CatalogJournalContract.REPLAY_CHANGES, asked -> now(replay(asked)));
+    bus.handle(CatalogJournalContract.FIND_UNKNOWN, asked -> now(new Unknown(asked.writeIds())));
+    bus.handle(CatalogJournalContract.MAKE_SNAPSHOT, _ -> now(make()));
+    bus.handle(CatalogJournalContract.READ_SNAPSHOT, _ -> now(new SnapshotPage(snapshot, null)));
+    bus.handle(CatalogJournalContract.FORGET_CHANGES, asked -> now(forget(asked.upToSeq())));
+    bus.handle(
         CatalogJournalContract.FINISH_REBUILD,
         _ -> {
           rebuilding = false;
@@ -61,8 +61,8 @@ final class PlayedCatalog {
         });
   }
 
-  private static <T> Future<T> now(T answer) {
-    return Future.succeededFuture(answer);
+  private static <T> Future<T> now(T response) {
+    return Future.succeededFuture(response);
   }
 
   /// Commits some changes.
@@ -121,7 +121,8 @@ final class PlayedCatalog {
     // What is made meanwhile comes with the next question.
     long end = seq;
     if (end < asked.afterSeq()) {
-      throw Failure.of(FailureCode.UNAVAILABLE, "it ends at change " + end, "what", "behind");
+      throw KintsugiException.of(
+          FailureCode.UNAVAILABLE, "it ends at change " + end, "what", "behind");
     }
     this.asked.add(asked.afterSeq());
     var list =
@@ -150,7 +151,7 @@ final class PlayedCatalog {
     return state();
   }
 
-  private Done load(LoadSnapshot asked) {
+  private EmptyResponse load(LoadSnapshot asked) {
     for (var row : asked.rows()) {
       long at = Long.parseLong(row.rowJson());
       changes.put(at, change(at, "{}"));
@@ -160,7 +161,7 @@ final class PlayedCatalog {
       seq = end;
       forgotten = end;
     }
-    return new Done();
+    return new EmptyResponse();
   }
 
   private Replayed replay(ReplayChanges asked) {
@@ -186,8 +187,8 @@ final class PlayedCatalog {
     return new SnapshotMade(end, rows.size());
   }
 
-  private Done forget(long upTo) {
+  private EmptyResponse forget(long upTo) {
     forgotten = Math.max(forgotten, upTo);
-    return new Done();
+    return new EmptyResponse();
   }
 }

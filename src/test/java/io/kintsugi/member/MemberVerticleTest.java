@@ -8,10 +8,10 @@ import io.kintsugi.contract.MemberContract.GetLogLevels;
 import io.kintsugi.contract.MemberContract.GetNode;
 import io.kintsugi.contract.MemberContract.SetLogLevel;
 import io.kintsugi.contract.MemberContract.VerticleState;
-import io.kintsugi.kernel.Bus;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
-import io.kintsugi.kernel.VertxWorld;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonArray;
@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
 @Timeout(60)
 class MemberVerticleTest {
   private final Vertx vertx = Vertx.vertx();
-  private final Bus bus = VertxWorld.of(vertx, new JsonObject()).bus();
+  private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
 
   @BeforeEach
   void begin() {
@@ -49,7 +49,7 @@ class MemberVerticleTest {
 
   @Test
   void beforeAnythingIsDeployedTheNodeIsNotReady() {
-    var node = bus.ask(MemberContract.GET_NODE, new GetNode()).await();
+    var node = bus.request(MemberContract.GET_NODE, new GetNode()).await();
     assertThat(node.node()).isEqualTo("node-7");
     assertThat(node.version()).isEqualTo("1.2.3");
     assertThat(node.started()).isEqualTo(Instant.parse("2024-01-15T10:30:00Z"));
@@ -70,7 +70,7 @@ class MemberVerticleTest {
     var state = new JsonObject().put("ready", true).put("verticles", new JsonArray().add(scan));
     vertx.sharedData().<String, String>getLocalMap("kintsugi.node").put("state", state.encode());
     vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").put("s3", 9001);
-    var node = bus.ask(MemberContract.GET_NODE, new GetNode()).await();
+    var node = bus.request(MemberContract.GET_NODE, new GetNode()).await();
     assertThat(node.ready()).isTrue();
     assertThat(node.ports()).containsExactly(Map.entry("s3", 9001));
     assertThat(node.verticles())
@@ -81,25 +81,28 @@ class MemberVerticleTest {
 
   @Test
   void aLevelHoldsFromNowOn() {
-    var log = LoggerFactory.getLogger("io.kintsugi.mirror.Something");
+    var log = LoggerFactory.getLogger("io.kintsugi.delta.Something");
     assertThat(log.isTraceEnabled()).isFalse();
     var levels =
-        bus.ask(MemberContract.SET_LOG_LEVEL, new SetLogLevel("mirror", "TRACE")).await().levels();
-    assertThat(levels).containsEntry("mirror", "trace").containsKey("root");
+        bus.request(MemberContract.SET_LOG_LEVEL, new SetLogLevel("delta", "TRACE"))
+            .await()
+            .levels();
+    assertThat(levels).containsEntry("delta", "trace").containsKey("root");
     assertThat(log.isTraceEnabled()).isTrue();
-    bus.ask(MemberContract.SET_LOG_LEVEL, new SetLogLevel("mirror", "info")).await();
+    bus.request(MemberContract.SET_LOG_LEVEL, new SetLogLevel("delta", "info")).await();
     assertThat(log.isTraceEnabled()).isFalse();
-    assertThat(bus.ask(MemberContract.GET_LOG_LEVELS, new GetLogLevels()).await().levels())
-        .containsEntry("mirror", "info");
+    assertThat(bus.request(MemberContract.GET_LOG_LEVELS, new GetLogLevels()).await().levels())
+        .containsEntry("delta", "info");
   }
 
   @ParameterizedTest
   @CsvSource({"scan, loud", "io.vertx, debug", "../x, debug", "nope, debug"})
   void whatIsNoFeatureOrLevelIsRefused(String feature, String level) {
     var failure =
-        Failure.from(
+        KintsugiException.from(
             catchThrowable(() ->
-                bus.ask(MemberContract.SET_LOG_LEVEL, new SetLogLevel(feature, level)).await()));
+                bus.request(MemberContract.SET_LOG_LEVEL, new SetLogLevel(feature, level))
+                    .await()));
     assertThat(failure.code()).isEqualTo(FailureCode.INVALID_REQUEST);
   }
 }

@@ -3,40 +3,40 @@ package io.kintsugi.metrics;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import io.kintsugi.contract.CatalogContract;
-import io.kintsugi.contract.CatalogContract.BucketStanding;
-import io.kintsugi.contract.CatalogContract.Standing;
-import io.kintsugi.contract.CatalogHealContract;
-import io.kintsugi.contract.CatalogHealContract.Queue;
-import io.kintsugi.contract.CatalogScanContract.Issue;
-import io.kintsugi.contract.CollectContract;
-import io.kintsugi.contract.CollectContract.Collection;
-import io.kintsugi.contract.CollectContract.Compaction;
-import io.kintsugi.contract.CollectContract.OriginCollection;
+import io.kintsugi.contract.GcContract;
+import io.kintsugi.contract.GcContract.Collection;
+import io.kintsugi.contract.GcContract.Compaction;
+import io.kintsugi.contract.GcContract.OriginCollection;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.Healing;
-import io.kintsugi.contract.IssueType;
-import io.kintsugi.contract.Layout;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.MetricValue;
 import io.kintsugi.contract.MetricsContract.QueryMetrics;
 import io.kintsugi.contract.MetricsContract.Scrape;
 import io.kintsugi.contract.MetricsContract.Usage;
-import io.kintsugi.contract.OriginContract;
-import io.kintsugi.contract.OriginContract.OriginState;
-import io.kintsugi.contract.OriginContract.Origins;
-import io.kintsugi.contract.Priority;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.IssueFound;
 import io.kintsugi.contract.ScanContract.Progress;
 import io.kintsugi.contract.ScanContract.ScanList;
 import io.kintsugi.contract.ScanContract.ScanStatus;
-import io.kintsugi.contract.Severity;
-import io.kintsugi.contract.Subsystem;
-import io.kintsugi.kernel.Bus;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
-import io.kintsugi.kernel.VertxWorld;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.BucketStanding;
+import io.kintsugi.contract.catalog.CatalogContract.Standing;
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogHealContract.Queue;
+import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.IssueType;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.Severity;
+import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Origins;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -60,7 +60,7 @@ class MetricsVerticleTest {
   private static final int TRIES = 1_000;
 
   private final Vertx vertx = Vertx.vertx();
-  private final Bus bus = VertxWorld.of(vertx, new JsonObject()).bus();
+  private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
   private volatile Queue queue = new Queue(1, 2, 3, 4, 49, 1);
   private volatile boolean catalogIsAway;
   private volatile List<OriginState> origins =
@@ -71,32 +71,32 @@ class MetricsVerticleTest {
     var bucket =
         new BucketStanding(
             "user-uploads",
-            new Layout(6, 2),
+            new ErasureLayout(6, 2),
             2_500_000,
             9_000,
             -1,
             Map.of("-1", 2L, "0", 5L, "2", 2_499_993L),
             null,
             null);
-    bus.answer(
+    bus.handle(
         CatalogContract.GET_STANDING,
         _ -> catalog(() -> new Standing(List.of(bucket), 2_500_000, 9_000, AT)));
-    bus.answer(CatalogHealContract.GET_QUEUE, _ -> catalog(() -> queue));
-    bus.answer(
+    bus.handle(CatalogHealContract.GET_QUEUE, _ -> catalog(() -> queue));
+    bus.handle(
         HealContract.GET_HEALING,
         _ -> Future.succeededFuture(new Healing(1, 2, 3, 4, 49, 1, 60, 7_000)));
-    bus.answer(
-        CollectContract.GET_COLLECTION,
+    bus.handle(
+        GcContract.GET_COLLECTION,
         _ -> Future.succeededFuture(new Collection(false, AT, 1, 0, collections)));
-    bus.answer(OriginContract.LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(origins)));
-    bus.answer(
+    bus.handle(OriginContract.LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(origins)));
+    bus.handle(
         ScanContract.LIST_SCANS, _ -> Future.succeededFuture(new ScanList(List.of(scan()), null)));
   }
 
-  private <T> Future<T> catalog(Supplier<T> answer) {
+  private <T> Future<T> catalog(Supplier<T> response) {
     return catalogIsAway
-        ? Future.failedFuture(Failure.of(FailureCode.UNAVAILABLE, "no database"))
-        : Future.succeededFuture(answer.get());
+        ? Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, "no database"))
+        : Future.succeededFuture(response.get());
   }
 
   private static ScanStatus scan() {
@@ -125,7 +125,7 @@ class MetricsVerticleTest {
   }
 
   private String scrape() {
-    return bus.ask(MetricsContract.SCRAPE, new Scrape()).await().text();
+    return bus.request(MetricsContract.SCRAPE, new Scrape()).await().text();
   }
 
   /// Asks until the text has all that is wanted, for each source answers when it likes; the last
@@ -147,7 +147,7 @@ class MetricsVerticleTest {
 
   private double value(String name) {
     return bus
-        .ask(MetricsContract.QUERY_METRICS, new QueryMetrics(3_600_000, List.of(name)))
+        .request(MetricsContract.QUERY_METRICS, new QueryMetrics(3_600_000, List.of(name)))
         .await()
         .metrics()
         .stream()
@@ -265,7 +265,8 @@ class MetricsVerticleTest {
     for (var name : List.of("scan_rate", "scan_rate_objects_per_second", "kintsugi_scan_rate")) {
       assertThat(value(name)).isEqualTo(117.5);
     }
-    var all = bus.ask(MetricsContract.QUERY_METRICS, new QueryMetrics(1_000, List.of())).await();
+    var all =
+        bus.request(MetricsContract.QUERY_METRICS, new QueryMetrics(1_000, List.of())).await();
     assertThat(all.end().toEpochMilli() - all.start().toEpochMilli()).isEqualTo(1_000);
     assertThat(all.metrics().stream().map(MetricValue::name))
         .contains("objects_total", "heal_success_rate", "origins_free_bytes");
@@ -275,9 +276,9 @@ class MetricsVerticleTest {
   void anUnknownNameOrPeriodIsRefusedWithTheKnownOnes() {
     deploy();
     var unknown =
-        Failure.from(
+        KintsugiException.from(
             catchThrowable(() ->
-                bus.ask(
+                bus.request(
                         MetricsContract.QUERY_METRICS,
                         new QueryMetrics(1_000, List.of("objects", "colour")))
                     .await()));
@@ -286,9 +287,9 @@ class MetricsVerticleTest {
         .contains("colour", "objects_total")
         .doesNotContain("no objects");
     var tooLong =
-        Failure.from(
+        KintsugiException.from(
             catchThrowable(() ->
-                bus.ask(MetricsContract.QUERY_METRICS, new QueryMetrics(86_400_001, List.of()))
+                bus.request(MetricsContract.QUERY_METRICS, new QueryMetrics(86_400_001, List.of()))
                     .await()));
     assertThat(tooLong.detail("period")).contains("24h");
   }
@@ -386,7 +387,7 @@ class MetricsVerticleTest {
         .contains("kintsugi_origins_healthy 1")
         .doesNotContain("kintsugi_objects_unreadable", "kintsugi_heal_queue_unrecoverable");
     var asked = new QueryMetrics(1_000, List.of("objects_unreadable", "origins_healthy"));
-    assertThat(bus.ask(MetricsContract.QUERY_METRICS, asked).await().metrics())
+    assertThat(bus.request(MetricsContract.QUERY_METRICS, asked).await().metrics())
         .extracting(MetricValue::name)
         .containsExactly("origins_healthy");
     catalogIsAway = false;
@@ -404,7 +405,7 @@ class MetricsVerticleTest {
     assertThat(status().errorMessage()).isNull();
   }
 
-  private Subsystem status() {
-    return bus.ask(MetricsContract.STATUS, new Subsystem.Ask()).await();
+  private SubsystemStatus status() {
+    return bus.request(MetricsContract.STATUS, new SubsystemStatus.Ask()).await();
   }
 }

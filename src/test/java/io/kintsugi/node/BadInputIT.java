@@ -209,9 +209,9 @@ class BadInputIT {
     assertThat(rows()).isEqualTo(before);
   }
 
-  private static void refused(S3Exception answer, int status, String code) {
-    assertThat(answer.statusCode()).as(answer.getMessage()).isEqualTo(status);
-    assertThat(answer.awsErrorDetails().errorCode()).isEqualTo(code);
+  private static void refused(S3Exception response, int status, String code) {
+    assertThat(response.statusCode()).as(response.getMessage()).isEqualTo(status);
+    assertThat(response.awsErrorDetails().errorCode()).isEqualTo(code);
   }
 
   @ParameterizedTest(name = "{index}")
@@ -246,9 +246,9 @@ class BadInputIT {
     var before = new CatalogRows(data).read(BUCKETS);
     var encoded = URLEncoder.encode(name, StandardCharsets.UTF_8).replace("+", "%20");
     for (var method : List.of("PUT", "GET", "DELETE")) {
-      var answer = rest(method, "/api/v1/buckets/" + encoded, method.equals("PUT") ? "{}" : "");
-      assertThat(answer).as("%s %s", method, name).matches("(?s)4[0-9]{2} .*");
-      assertThat(answer).doesNotContain("INTERNAL_ERROR");
+      var response = rest(method, "/api/v1/buckets/" + encoded, method.equals("PUT") ? "{}" : "");
+      assertThat(response).as("%s %s", method, name).matches("(?s)4[0-9]{2} .*");
+      assertThat(response).doesNotContain("INTERNAL_ERROR");
     }
     if (!name.equals("..") && !name.equals("...")) {
       try (var store = new Store(node.s3Url())) {
@@ -266,8 +266,8 @@ class BadInputIT {
               .method(method, BodyPublishers.ofString(body))
               .header("Content-Type", "application/json")
               .build();
-      var answer = http.send(request, BodyHandlers.ofString());
-      return answer.statusCode() + " " + answer.body();
+      var response = http.send(request, BodyHandlers.ofString());
+      return response.statusCode() + " " + response.body();
     }
   }
 
@@ -292,8 +292,8 @@ class BadInputIT {
   @DisplayName("F4: an absurd k+m is refused and no bucket comes to be")
   void absurdLayoutsAreRefused(String layout) throws Exception {
     var before = new CatalogRows(data).read(BUCKETS);
-    var answer = rest("PUT", "/api/v1/buckets/absurd", "{\"layout\":" + layout + "}");
-    assertThat(answer).startsWith("400 ").contains("layout");
+    var response = rest("PUT", "/api/v1/buckets/absurd", "{\"layout\":" + layout + "}");
+    assertThat(response).startsWith("400 ").contains("layout");
     assertThat(new CatalogRows(data).read(BUCKETS)).isEqualTo(before);
   }
 

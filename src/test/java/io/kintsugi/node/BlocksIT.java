@@ -66,8 +66,8 @@ class BlocksIT {
     return call(method, path, new byte[0]);
   }
 
-  private static JsonNode data(HttpResponse<byte[]> answer) throws Exception {
-    return JSON.readTree(answer.body()).path("data");
+  private static JsonNode data(HttpResponse<byte[]> response) throws Exception {
+    return JSON.readTree(response.body()).path("data");
   }
 
   private static byte[] random(int seed, int length) {
@@ -132,15 +132,15 @@ class BlocksIT {
     for (var shard : new Disk(data).shards(".blocks", cid.text()).subList(0, 3)) {
       flip(shard);
     }
-    HttpResponse<byte[]> answer = null;
+    HttpResponse<byte[]> response = null;
     try {
-      answer = call("GET", "/" + cid.text());
+      response = call("GET", "/" + cid.text());
     } catch (java.io.IOException e) {
       assertThat(e).as("an answer that breaks off").isNotNull();
     }
-    if (answer != null) {
-      assertThat(answer.statusCode()).isGreaterThanOrEqualTo(500);
-      assertThat(answer.body()).isNotEqualTo(block).hasSizeLessThan(2000);
+    if (response != null) {
+      assertThat(response.statusCode()).isGreaterThanOrEqualTo(500);
+      assertThat(response.body()).isNotEqualTo(block).hasSizeLessThan(2000);
     }
     assertThat(call("PUT", "/" + cid.text(), block).statusCode()).isEqualTo(201);
     assertThat(call("GET", "/" + cid.text()).body()).isEqualTo(block);

@@ -102,9 +102,9 @@ class BrokenOffIT {
 
   private static String answered(String length) throws Exception {
     try (var put = HalfPut.begin(HalfPut.presigned(node.s3Url(), BUCKET, "long"), length)) {
-      var answer = put.answer();
-      assertThat(answer).as(length).startsWith("HTTP/1.1 400");
-      return answer;
+      var response = put.answer();
+      assertThat(response).as(length).startsWith("HTTP/1.1 400");
+      return response;
     }
   }
 
@@ -127,16 +127,18 @@ class BrokenOffIT {
   @DisplayName("F2: clients that stall are told so, given up, and leave nothing")
   void clientsThatStallLeaveNothing() throws Exception {
     var before = rows();
-    List<String> answers =
+    List<String> responses =
         together(
             List.of(
                 () -> stall(1_000, 10),
                 () -> stall(100_000, 99_999),
                 () -> stall(40_000_000, 0),
                 () -> stall(40_000_000, 3_000_000)));
-    assertThat(answers)
-        .allSatisfy(answer ->
-            assertThat(answer).startsWith("HTTP/1.1 400").contains("<Code>RequestTimeout</Code>"));
+    assertThat(responses)
+        .allSatisfy(response ->
+            assertThat(response)
+                .startsWith("HTTP/1.1 400")
+                .contains("<Code>RequestTimeout</Code>"));
     nothingIsLeft();
     try (var store = new Store(node.s3Url())) {
       assertThat(store.client().listObjectsV2(l -> l.bucket(BUCKET).prefix("stalled")).contents())
@@ -208,10 +210,10 @@ class BrokenOffIT {
               .noneMatch(file -> file.toString().contains("/objects/"));
           assertThat(node.held())
               .doesNotContain(
-                  "io.kintsugi.object.Writer;",
-                  "io.kintsugi.object.SegmentWriter;",
-                  "io.kintsugi.object.SmallWriter;",
-                  "io.kintsugi.s3.BodyPump;");
+                  "io.kintsugi.object.write.ObjectDataWriter;",
+                  "io.kintsugi.object.write.StripedSegmentWriter;",
+                  "io.kintsugi.object.write.SmallSegmentWriter;",
+                  "io.kintsugi.s3.http.RequestBodyPump;");
         });
   }
 

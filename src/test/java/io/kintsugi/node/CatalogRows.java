@@ -19,7 +19,8 @@ final class CatalogRows {
   /// The first column of every row, as text.
   List<String> read(String query) throws IOException, SQLException {
     var address =
-        io.kintsugi.sql.PgAddress.parse(Files.readString(data.resolve("postgres.uri")).strip());
+        io.kintsugi.sql.PgConnectionConfig.parse(
+            Files.readString(data.resolve("postgres.uri")).strip());
     try (var connection =
             DriverManager.getConnection(address.jdbcUrl(), address.user(), address.password());
         var statement = connection.createStatement();

@@ -3,7 +3,7 @@ package io.kintsugi.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.sql.PgAddress;
+import io.kintsugi.sql.PgConnectionConfig;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.DriverManager;
@@ -185,7 +185,7 @@ class ClockSkewIT {
   }
 
   private void update(List<String> columns) throws Exception {
-    var address = PgAddress.parse(Files.readString(data.resolve("postgres.uri")).strip());
+    var address = PgConnectionConfig.parse(Files.readString(data.resolve("postgres.uri")).strip());
     try (var connection =
             DriverManager.getConnection(address.jdbcUrl(), address.user(), address.password());
         var statement = connection.createStatement()) {

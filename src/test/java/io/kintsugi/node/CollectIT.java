@@ -173,14 +173,14 @@ class CollectIT {
     try (var paths = Files.walk(data.resolve("origins"))) {
       for (var path : (Iterable<Path>) paths.filter(Files::isRegularFile)::iterator) {
         var inData = data.resolve("origins").relativize(path);
-        var folder = inData.getName(1).toString();
-        if (inData.getNameCount() > 2 && !folder.equals("journal")) {
+        var directory = inData.getName(1).toString();
+        if (inData.getNameCount() > 2 && !directory.equals("journal")) {
           found.add(
               inData.getName(0)
                   + "/"
-                  + (folder.equals("objects") ? "" : folder + "/")
+                  + (directory.equals("objects") ? "" : directory + "/")
                   + path.getFileName());
-          bytes += folder.equals("packs") ? 0 : Files.size(path);
+          bytes += directory.equals("packs") ? 0 : Files.size(path);
         }
       }
     }

@@ -146,8 +146,8 @@ class CompactIT {
       return paths
           .filter(Files::isRegularFile)
           .filter(path -> {
-            var folder = path.getName(path.getNameCount() - 2).toString();
-            return folder.equals("packs") || folder.equals("quarantine");
+            var directory = path.getName(path.getNameCount() - 2).toString();
+            return directory.equals("packs") || directory.equals("quarantine");
           })
           .toList();
     }

@@ -3,7 +3,7 @@ package io.kintsugi.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.kernel.CrashPoint;
+import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.node.CrashCase.Work;
 import io.kintsugi.sql.TestPostgres;
 import io.vertx.core.json.JsonObject;
@@ -38,7 +38,7 @@ class CrashPointsIT {
   private static final int SOME = 5;
   private static final int PASSINGS_AT_START_MAX = 8;
   private static final int KILLED = 128 + 9;
-  private static final Duration PATIENCE = Duration.ofSeconds(90);
+  private static final Duration TIMEOUT = Duration.ofSeconds(90);
   private static final long NANOS_PER_MILLI = 1_000_000;
 
   @TempDir private Path data;
@@ -138,7 +138,7 @@ class CrashPointsIT {
       if (node.restartToDie(armed)) {
         load.run(node);
       }
-      assertThat(node.awaitEnd(PATIENCE)).as("the node came to %s", one).isTrue();
+      assertThat(node.awaitEnd(TIMEOUT)).as("the node came to %s", one).isTrue();
       assertThat(node.exitCode()).as("how the node ended at %s", one).isEqualTo(KILLED);
       if (load.hasBegun()) {
         return;
@@ -188,7 +188,7 @@ class CrashPointsIT {
   /// What was begun is ended: nothing dead is left, and nothing in quarantine.
   private void collectAll(RunningNode node) {
     await("the end of what was begun")
-        .atMost(PATIENCE)
+        .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(200))
         .ignoreExceptions()
         .untilAsserted(() -> {

@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.driver.S3Servers;
 import io.kintsugi.driver.SshServer;
-import io.kintsugi.format.Marker;
+import io.kintsugi.format.OriginMarker;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -138,8 +138,8 @@ class DrillsIT {
     var right = data.resolve("disk-2.right");
     var strange = Files.createDirectory(data.resolve("disk-2.strange"));
     Files.copy(
-        data.resolve("origins/disk-3").resolve(Marker.FILE_NAME),
-        strange.resolve(Marker.FILE_NAME));
+        data.resolve("origins/disk-3").resolve(OriginMarker.FILE_NAME),
+        strange.resolve(OriginMarker.FILE_NAME));
     Files.move(place, right);
     Files.move(strange, place);
     awaitMisconfigured("disk-2");
@@ -149,7 +149,7 @@ class DrillsIT {
     try (var names = Files.list(place)) {
       assertThat(names.map(name -> name.getFileName().toString()))
           .as("what was written to a disk that is not ours")
-          .containsExactly(Marker.FILE_NAME);
+          .containsExactly(OriginMarker.FILE_NAME);
     }
     Files.move(place, data.resolve("disk-2.strange"));
     Files.move(right, place);
@@ -159,8 +159,8 @@ class DrillsIT {
   }
 
   private void wrongSecret() throws Exception {
-    var folder = Files.createDirectories(temp.resolve("s3"));
-    try (var server = S3Servers.proxy(folder)) {
+    var directory = Files.createDirectories(temp.resolve("s3"));
+    try (var server = S3Servers.proxy(directory)) {
       node.rest()
           .post(
               "/api/v1/origins",

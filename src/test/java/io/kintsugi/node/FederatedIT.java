@@ -47,7 +47,7 @@ class FederatedIT {
     write(file, text.getBytes(java.nio.charset.StandardCharsets.UTF_8), EARLY);
   }
 
-  private static void register(RunningNode node, String id, Path folder) throws Exception {
+  private static void register(RunningNode node, String id, Path directory) throws Exception {
     var made =
         node.rest()
             .post(
@@ -55,7 +55,7 @@ class FederatedIT {
                 """
                 {"id": "%s", "origin_type": "local", "role": "files", "path": "%s"}
                 """
-                    .formatted(id, folder));
+                    .formatted(id, directory));
     assertThat(made.path("role").asText()).isEqualTo("files");
     assertThat(made.path("health").asText()).as(made.toString()).isEqualTo("healthy");
     assertThat(made.path("writable").asBoolean()).isFalse();
@@ -138,7 +138,7 @@ class FederatedIT {
         copiesComeAndGo(node, store, disk);
         rotIsToldAndNotServed(node, store, disk);
         originsFallSilent(node, store, ssh, disk, big);
-        aFolderThatIsNotTheRightOne(node, store, old);
+        aDirectoryThatIsNotTheRightOne(node, store, old);
         node.rest().refused("DELETE", "/api/v1/origins/disk", 409);
         assertThat(node.rest().get("/api/v1/pool").path("backends")).hasSize(2);
       }
@@ -309,7 +309,7 @@ class FederatedIT {
   }
 
   /// As if a disk were not mounted, and what stands below the mount point showed.
-  private static void aFolderThatIsNotTheRightOne(RunningNode node, Store store, Path old)
+  private static void aDirectoryThatIsNotTheRightOne(RunningNode node, Store store, Path old)
       throws Exception {
     var away = old.resolveSibling("away");
     Files.move(old, away);

@@ -91,7 +91,7 @@ class FederatedWriteIT {
   }
 
   @BeforeEach
-  void makeFolders() throws Exception {
+  void makeDirectories() throws Exception {
     disk = Files.createDirectories(temp.resolve("disk"));
     old = Files.createDirectories(temp.resolve("old/pictures"));
   }
@@ -112,10 +112,10 @@ class FederatedWriteIT {
             });
   }
 
-  private static List<String> names(Path folder) throws Exception {
-    try (var all = Files.walk(folder)) {
+  private static List<String> names(Path directory) throws Exception {
+    try (var all = Files.walk(directory)) {
       return all.filter(Files::isRegularFile)
-          .map(path -> folder.relativize(path).toString())
+          .map(path -> directory.relativize(path).toString())
           .sorted()
           .toList();
     }
@@ -468,8 +468,8 @@ class FederatedWriteIT {
         case "tree.published" -> assertThat(found).as("a copy stands").isEqualTo(second);
         default -> assertThat(found).isEqualTo(first);
       }
-      for (var folder : List.of(disk, old)) {
-        var file = folder.resolve(point);
+      for (var directory : List.of(disk, old)) {
+        var file = directory.resolve(point);
         assertThat(Files.readAllBytes(file))
             .satisfiesAnyOf(
                 bytes -> assertThat(bytes).isEqualTo(first),

@@ -132,11 +132,11 @@ class FewFilesIT {
     /// The body of a success; null if it was refused, or not answered.
     private byte @Nullable [] send(HttpRequest.Builder request) throws InterruptedException {
       try {
-        var answer = http.send(request.timeout(SILENCE).build(), BodyHandlers.ofByteArray());
-        if (answer.statusCode() == OK) {
-          return answer.body();
+        var response = http.send(request.timeout(SILENCE).build(), BodyHandlers.ofByteArray());
+        if (response.statusCode() == OK) {
+          return response.body();
         }
-        refusals.add(answer.statusCode() + " " + new String(answer.body(), UTF_8));
+        refusals.add(response.statusCode() + " " + new String(response.body(), UTF_8));
       } catch (IOException e) {
         isLost = true;
         losses.add(e.toString());

@@ -33,11 +33,11 @@ class GivenWayIT {
 
   /// What lies aside on an origin.
   private static List<String> kept(Path root) throws Exception {
-    var folder = root.resolve(".kintsugi-quarantine");
-    if (Files.notExists(folder)) {
+    var directory = root.resolve(".kintsugi-quarantine");
+    if (Files.notExists(directory)) {
       return List.of();
     }
-    try (var all = Files.list(folder)) {
+    try (var all = Files.list(directory)) {
       return all.map(GivenWayIT::text).sorted().toList();
     }
   }

@@ -2,7 +2,7 @@ package io.kintsugi.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.format.Marker;
+import io.kintsugi.format.OriginMarker;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -112,7 +112,7 @@ class LyingDiskIT {
     for (var file : sizes(disks).entrySet()) {
       var path = file.getKey();
       long before = then.getOrDefault(path, 0L);
-      if (file.getValue() == before || path.endsWith(Marker.FILE_NAME)) {
+      if (file.getValue() == before || path.endsWith(OriginMarker.FILE_NAME)) {
         continue;
       }
       if (before == 0 && lost % FATES == 0) {

@@ -57,7 +57,7 @@ final class MountedBucket implements AutoCloseable {
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx128m"));
     command.addAll(List.of("-cp", System.getProperty("java.class.path")));
-    command.add("io.kintsugi.cli.Kintsugi");
+    command.add("io.kintsugi.cli.KintsugiCli");
     command.addAll(Arrays.asList(words));
     return command.toArray(String[]::new);
   }

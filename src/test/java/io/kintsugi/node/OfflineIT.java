@@ -104,9 +104,9 @@ class OfflineIT {
 
   @Test
   @DisplayName("B7, B11: a federated bucket is listed and read while every origin is away")
-  void federatedBucketsAreRemembered(@TempDir Path folders) throws Exception {
-    var nas = Files.createDirectories(folders.resolve("nas"));
-    var away = folders.resolve("away");
+  void federatedBucketsAreRemembered(@TempDir Path directories) throws Exception {
+    var nas = Files.createDirectories(directories.resolve("nas"));
+    var away = directories.resolve("away");
     Files.createDirectories(nas.resolve("photos"));
     Files.write(nas.resolve("photos/a.jpg"), content(1, 500_000));
     Files.writeString(nas.resolve("unread.txt"), "nobody asked for it");

@@ -254,7 +254,8 @@ class RebuildIT {
   private Command.Ended rebuild(RunningNode node, String... flags) throws Exception {
     var words = new ArrayList<String>();
     words.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    words.addAll(List.of("-cp", System.getProperty("java.class.path"), "io.kintsugi.cli.Kintsugi"));
+    words.addAll(
+        List.of("-cp", System.getProperty("java.class.path"), "io.kintsugi.cli.KintsugiCli"));
     words.addAll(List.of("rebuild-catalog", "--url", node.httpUrl()));
     words.addAll(List.of(flags));
     var ended = new Command(elsewhere).run(words.toArray(String[]::new));
@@ -266,8 +267,8 @@ class RebuildIT {
     return ended;
   }
 
-  private static void remove(Path folder) throws IOException {
-    try (var paths = Files.walk(folder)) {
+  private static void remove(Path directory) throws IOException {
+    try (var paths = Files.walk(directory)) {
       for (var path : paths.sorted(Comparator.reverseOrder()).toList()) {
         Files.delete(path);
       }

@@ -1,7 +1,7 @@
 package io.kintsugi.node;
 
-import io.kintsugi.kernel.BlockPool;
-import io.kintsugi.kernel.CrashPoint;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.core.stream.BlockBufferPool;
 import io.kintsugi.sql.TestPostgres;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -130,7 +130,7 @@ public final class RunningNode implements AutoCloseable {
     command.addAll(
         List.of(
             "-Xmx512m",
-            "-ea:" + BlockPool.class.getName(),
+            "-ea:" + BlockBufferPool.class.getName(),
             "--enable-native-access=ALL-UNNAMED",
             "--sun-misc-unsafe-memory-access=allow"));
     command.addAll(NodeClasses.words());
@@ -295,18 +295,18 @@ public final class RunningNode implements AutoCloseable {
   }
 
   /// Files that it has open below a folder.
-  List<Path> openFiles(Path folder) throws IOException {
+  List<Path> openFiles(Path directory) throws IOException {
     var open = new ArrayList<Path>();
     try (var links = Files.list(Path.of("/proc/" + process.pid() + "/fd"))) {
       for (var link : (Iterable<Path>) links::iterator) {
         // One that was closed meanwhile is not there any more.
         var target = Files.exists(link) ? Files.readSymbolicLink(link) : link;
-        if (target.startsWith(folder)) {
+        if (target.startsWith(directory)) {
           open.add(target);
         }
       }
     } catch (NoSuchFileException e) {
-      return openFiles(folder);
+      return openFiles(directory);
     }
     return open;
   }
@@ -318,9 +318,9 @@ public final class RunningNode implements AutoCloseable {
     }
   }
 
-  private String jcmd(String question) throws Exception {
+  private String jcmd(String request) throws Exception {
     var jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
-    return new Command(data).succeed(jcmd, Long.toString(process.pid()), question);
+    return new Command(data).succeed(jcmd, Long.toString(process.pid()), request);
   }
 
   /// How many instances of each of our classes somebody still holds on to, a line each.

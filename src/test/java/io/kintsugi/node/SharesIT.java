@@ -96,8 +96,8 @@ class SharesIT {
     return node.rest().get("/api/v1/origins/" + id).path("health").asText();
   }
 
-  private static long shards(Path folder) throws Exception {
-    try (var files = Files.walk(folder)) {
+  private static long shards(Path directory) throws Exception {
+    try (var files = Files.walk(directory)) {
       return files
           .filter(path -> path.getFileName().toString().matches("[0-9a-f]{32}\\.[0-9]{2}\\..*"))
           .count();

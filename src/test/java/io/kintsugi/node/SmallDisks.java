@@ -28,21 +28,21 @@ public final class SmallDisks implements AutoCloseable {
   /// Root does without a user namespace; everybody else needs one.
   private static final List<List<String>> WAYS = List.of(List.of("-m"), List.of("-r", "-m"));
 
-  private final Path folder;
+  private final Path directory;
   private final Process holder;
   private final boolean asAnotherUser;
 
-  private SmallDisks(Path folder, Process holder, boolean asAnotherUser) {
-    this.folder = folder;
+  private SmallDisks(Path directory, Process holder, boolean asAnotherUser) {
+    this.directory = directory;
     this.holder = holder;
     this.asAnotherUser = asAnotherUser;
   }
 
   /// Mounts `disk-1` to `disk-<count>` in a folder.
-  public static SmallDisks mount(Path folder, int count, long bytesEach) throws IOException {
+  public static SmallDisks mount(Path directory, int count, long bytesEach) throws IOException {
     var places = new ArrayList<String>();
     for (int disk = 1; disk <= count; disk++) {
-      places.add(Files.createDirectories(folder.resolve("disk-" + disk)).toString());
+      places.add(Files.createDirectories(directory.resolve("disk-" + disk)).toString());
     }
     var refusals = new ArrayList<String>();
     for (var way : WAYS) {
@@ -53,7 +53,7 @@ public final class SmallDisks implements AutoCloseable {
       var holder = new ProcessBuilder(command).redirectErrorStream(true).start();
       var said = holder.inputReader(StandardCharsets.UTF_8).readLine();
       if ("mounted".equals(said)) {
-        return new SmallDisks(folder, holder, way.contains("-r"));
+        return new SmallDisks(directory, holder, way.contains("-r"));
       }
       holder.destroyForcibly();
       refusals.add(String.join(" ", command.subList(0, 3)) + ": " + said);
@@ -76,7 +76,7 @@ public final class SmallDisks implements AutoCloseable {
 
   /// Puts another in the place of one, as empty as that was.
   public void swap(int disk) throws IOException, InterruptedException {
-    var words = through(folder);
+    var words = through(directory);
     words.addAll(
         List.of("sh", "-c", "umount \"$0\" && mount -t tmpfs tmpfs \"$0\"", "" + place(disk)));
     var swapping = new ProcessBuilder(words).redirectErrorStream(true).start();
@@ -100,7 +100,7 @@ public final class SmallDisks implements AutoCloseable {
 
   /// Where the programs that see them find them.
   Path place(int disk) {
-    return folder.resolve("disk-" + disk);
+    return directory.resolve("disk-" + disk);
   }
 
   /// A path that they see, as this process can reach it.

@@ -22,11 +22,11 @@ public final class SshfsMount implements AutoCloseable {
   private static final int POLL_MILLIS = 20;
   private static final int POLLS_MAX = 500;
 
-  private final Path folder;
+  private final Path directory;
   private final Path path;
   private final Process server;
   private final Process client;
-  private final DelayQueue<Piece> answers = new DelayQueue<>();
+  private final DelayQueue<Piece> responses = new DelayQueue<>();
   private volatile long delayMillis;
 
   /// Bytes of the server that are due some time later; none at its end.
@@ -54,10 +54,10 @@ public final class SshfsMount implements AutoCloseable {
     }
   }
 
-  private SshfsMount(Path folder) throws IOException, InterruptedException {
-    this.folder = folder;
-    path = Files.createDirectory(folder.resolve("mount"));
-    var source = Files.createDirectory(folder.resolve("source"));
+  private SshfsMount(Path directory) throws IOException, InterruptedException {
+    this.directory = directory;
+    path = Files.createDirectory(directory.resolve("mount"));
+    var source = Files.createDirectory(directory.resolve("source"));
     server = new ProcessBuilder(SERVER, "-e").redirectError(log("server")).start();
     client =
         new ProcessBuilder(
@@ -76,7 +76,7 @@ public final class SshfsMount implements AutoCloseable {
   }
 
   private ProcessBuilder.Redirect log(String name) {
-    return ProcessBuilder.Redirect.to(folder.resolve(name + ".log").toFile());
+    return ProcessBuilder.Redirect.to(directory.resolve(name + ".log").toFile());
   }
 
   /// Mounts an empty folder.
@@ -114,7 +114,7 @@ public final class SshfsMount implements AutoCloseable {
   private void awaitMount() throws IOException, InterruptedException {
     for (int i = 0; i < POLLS_MAX && !isMounted(); i++) {
       if (client.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS)) {
-        throw new IOException("sshfs: " + Files.readString(folder.resolve("client.log")));
+        throw new IOException("sshfs: " + Files.readString(directory.resolve("client.log")));
       }
     }
   }
@@ -143,17 +143,17 @@ public final class SshfsMount implements AutoCloseable {
       for (int read = from.read(bytes); read >= 0; read = from.read(bytes)) {
         // In order, also when it has just become quicker.
         last = Math.max(last + 1, System.nanoTime() + delayMillis * 1_000_000);
-        answers.add(new Piece(Arrays.copyOf(bytes, read), last));
+        responses.add(new Piece(Arrays.copyOf(bytes, read), last));
       }
     } catch (IOException e) {
       client.destroy();
     }
-    answers.add(new Piece(new byte[0], last + 1));
+    responses.add(new Piece(new byte[0], last + 1));
   }
 
   private void answer() {
     try (var to = client.getOutputStream()) {
-      for (var piece = answers.take(); piece.bytes().length > 0; piece = answers.take()) {
+      for (var piece = responses.take(); piece.bytes().length > 0; piece = responses.take()) {
         to.write(piece.bytes());
         to.flush();
       }
@@ -174,7 +174,7 @@ public final class SshfsMount implements AutoCloseable {
       client.destroyForcibly().waitFor();
       server.destroyForcibly().waitFor();
       if (!isMounted()) {
-        try (var files = Files.walk(folder)) {
+        try (var files = Files.walk(directory)) {
           for (var file : files.sorted(Comparator.reverseOrder()).toList()) {
             Files.delete(file);
           }

@@ -2,7 +2,7 @@ package io.kintsugi.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.sql.PgAddress;
+import io.kintsugi.sql.PgConnectionConfig;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.DriverManager;
@@ -19,7 +19,8 @@ class StopWhileStartingIT {
   void aStartThatHangsIsCalledOffAndLeavesNoPostgresBehind(@TempDir Path data) throws Exception {
     try (var node = RunningNode.start(data)) {
       node.killJvm();
-      var address = PgAddress.parse(Files.readString(data.resolve("postgres.uri")).strip());
+      var address =
+          PgConnectionConfig.parse(Files.readString(data.resolve("postgres.uri")).strip());
       try (var connection =
               DriverManager.getConnection(address.jdbcUrl(), address.user(), address.password());
           var sql = connection.createStatement()) {

@@ -1,9 +1,9 @@
 package io.kintsugi.node;
 
-import io.kintsugi.format.JournalName;
-import io.kintsugi.format.Marker;
-import io.kintsugi.format.Names;
+import io.kintsugi.format.JournalFileName;
+import io.kintsugi.format.OriginMarker;
 import io.kintsugi.format.PackName;
+import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -101,13 +101,13 @@ final class Strays {
   private boolean isAccountedFor(Path file) {
     var origin = file.getName(0).toString();
     var name = file.subpath(1, file.getNameCount()).toString();
-    if (name.equals(Marker.FILE_NAME)) {
+    if (name.equals(OriginMarker.FILE_NAME)) {
       return true;
     }
     if (file.getName(1).toString().equals(QUARANTINE)) {
       return isCondemned(origin, file.getFileName().toString());
     }
-    var shard = Names.parse(name);
+    var shard = StoragePaths.parse(name);
     if (shard.isPresent()) {
       return shards.contains(origin + " " + file.getFileName())
           || isOrphan(shard.get().attemptId());
@@ -117,13 +117,13 @@ final class Strays {
       return packs.contains(origin + " " + name)
           || isOrphan(new WriteId(pack.get().session(), pack.get().number()));
     }
-    return name.startsWith(JournalName.FOLDER + "/")
-        && JournalName.parse(file.getFileName().toString()).isPresent();
+    return name.startsWith(JournalFileName.DIRECTORY + "/")
+        && JournalFileName.parse(file.getFileName().toString()).isPresent();
   }
 
   /// A catalog that was rebuilt learns of it from the next pass.
   private boolean isCondemned(String origin, String fileName) {
-    var shard = Names.parseFileName(fileName).map(Names.ShardName::path);
+    var shard = StoragePaths.parseFileName(fileName).map(StoragePaths.ShardName::path);
     var path = shard.isPresent() ? shard : PackName.parseFileName(fileName).map(PackName::path);
     return path.isPresent()
         && (rebuilt || condemned.contains(origin + " " + path.get()))

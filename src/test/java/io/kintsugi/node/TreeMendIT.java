@@ -52,7 +52,7 @@ class TreeMendIT {
 
   /// Where files may be written rot is mended without being asked for.
   private static void put(RunningNode node, String mirror) throws Exception {
-    var wish = mirror.equals("heal") ? "writes\": true" : "mirror\": \"" + mirror + '"';
+    var request = mirror.equals("heal") ? "writes\": true" : "mirror\": \"" + mirror + '"';
     var tree =
         node.rest()
             .put(
@@ -62,7 +62,7 @@ class TreeMendIT {
                              {"origin": "two", "path": "copies", "priority": 20}],
                  "%s, "verify": "off", "bandwidth_limit_mbps": 0}
                 """
-                    .formatted(wish));
+                    .formatted(request));
     assertThat(tree.path("mirror").asText()).isEqualTo(mirror);
     assertThat(tree.path("verify").asText()).isEqualTo("off");
   }

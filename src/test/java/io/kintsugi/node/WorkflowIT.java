@@ -168,10 +168,10 @@ class WorkflowIT {
     assertThat(tree.path(field).isNumber()).as("%s in %s", field, tree).isTrue();
   }
 
-  private static void assertSystemStarted(JsonNode answer) {
-    assertThat(answer.path("success").asBoolean()).isTrue();
-    assertText(answer, "timestamp", INSTANT);
-    var data = answer.path("data");
+  private static void assertSystemStarted(JsonNode response) {
+    assertThat(response.path("success").asBoolean()).isTrue();
+    assertText(response, "timestamp", INSTANT);
+    var data = response.path("data");
     assertText(data, "system_id", "ahm-[0-9a-z-]+");
     assertText(data, "status", "Running");
     assertText(data, "started_at", INSTANT);

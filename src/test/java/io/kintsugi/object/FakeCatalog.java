@@ -1,33 +1,33 @@
 package io.kintsugi.object;
 
-import io.kintsugi.contract.CatalogContract;
-import io.kintsugi.contract.CatalogContract.Bucket;
-import io.kintsugi.contract.CatalogContract.CommitObject;
-import io.kintsugi.contract.CatalogContract.Committed;
-import io.kintsugi.contract.CatalogContract.FindObject;
-import io.kintsugi.contract.CatalogContract.ObjectEntry;
-import io.kintsugi.contract.CatalogContract.RenewSession;
-import io.kintsugi.contract.CatalogContract.Session;
-import io.kintsugi.contract.CatalogContract.Wanted;
-import io.kintsugi.contract.CatalogHealContract;
-import io.kintsugi.contract.CatalogHealContract.Damage;
-import io.kintsugi.contract.CatalogHealContract.DamageReported;
-import io.kintsugi.contract.CatalogHealContract.ReportDamage;
-import io.kintsugi.contract.CatalogRelayContract;
-import io.kintsugi.contract.CatalogRelayContract.SegmentSwapped;
-import io.kintsugi.contract.CatalogRelayContract.SwapSegment;
-import io.kintsugi.contract.Done;
 import io.kintsugi.contract.HealContract;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.ObjectInfo;
-import io.kintsugi.contract.UploadContract;
-import io.kintsugi.contract.UploadContract.CommitPart;
-import io.kintsugi.contract.UploadContract.FindUpload;
-import io.kintsugi.contract.UploadContract.Part;
-import io.kintsugi.contract.UploadContract.Upload;
-import io.kintsugi.kernel.Bus;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
+import io.kintsugi.contract.catalog.CatalogContract.Committed;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
+import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
+import io.kintsugi.contract.catalog.CatalogContract.Session;
+import io.kintsugi.contract.catalog.CatalogContract.Wanted;
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.DamageReported;
+import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.FindUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.Part;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
+import io.kintsugi.contract.catalog.CatalogRestripeContract;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.SegmentSwapped;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Instant;
@@ -67,7 +67,7 @@ final class FakeCatalog {
   final AtomicLong sessions = new AtomicLong();
   volatile long leaseMillis = 60_000;
   volatile String onShortage = "degrade";
-  volatile Layout layout = new Layout(3, 2);
+  volatile ErasureLayout layout = new ErasureLayout(3, 2);
   volatile String strategy = "RoundRobin";
 
   /// Called before an object is found again: a heal that moves rows between two looks.
@@ -76,23 +76,23 @@ final class FakeCatalog {
   private final Map<String, ObjectEntry> current = new ConcurrentHashMap<>();
   private final AtomicLong finds = new AtomicLong();
 
-  void answer(Bus bus) {
-    bus.answer(CatalogContract.OPEN_SESSION, _ -> Future.succeededFuture(openSession()));
-    bus.answer(
+  void answer(MessageBus bus) {
+    bus.handle(CatalogContract.OPEN_SESSION, _ -> Future.succeededFuture(openSession()));
+    bus.handle(
         CatalogContract.RENEW_SESSION,
         renew -> {
           renewals.add(renew);
           return Future.succeededFuture(new Session(renew.sessionId(), leaseMillis));
         });
-    bus.answer(CatalogContract.CLOSE_SESSION, _ -> Future.succeededFuture(new Done()));
-    bus.answer(CatalogContract.GET_BUCKET, get -> bucket(get.name()));
-    bus.answer(CatalogContract.COMMIT_OBJECT, this::commit);
-    bus.answer(CatalogContract.FIND_OBJECT, this::find);
-    bus.answer(CatalogRelayContract.SWAP_SEGMENT, this::swap);
-    bus.answer(CatalogHealContract.REPORT_DAMAGE, this::report);
-    bus.answer(UploadContract.FIND_UPLOAD, this::findUpload);
-    bus.answer(UploadContract.COMMIT_PART, this::commitPart);
-    bus.listen(HealContract.DAMAGE_REPORTED, hints::add);
+    bus.handle(CatalogContract.CLOSE_SESSION, _ -> Future.succeededFuture(new EmptyResponse()));
+    bus.handle(CatalogContract.GET_BUCKET, get -> bucket(get.name()));
+    bus.handle(CatalogContract.COMMIT_OBJECT, this::commit);
+    bus.handle(CatalogContract.FIND_OBJECT, this::find);
+    bus.handle(CatalogRestripeContract.SWAP_SEGMENT, this::swap);
+    bus.handle(CatalogHealContract.REPORT_DAMAGE, this::report);
+    bus.handle(CatalogMultipartContract.FIND_UPLOAD, this::findUpload);
+    bus.handle(CatalogMultipartContract.COMMIT_PART, this::commitPart);
+    bus.subscribe(HealContract.DAMAGE_REPORTED, hints::add);
   }
 
   @Nullable ObjectEntry entry(String key) {
@@ -120,15 +120,16 @@ final class FakeCatalog {
     commits.add(commit);
     var mishap = mishaps.poll();
     if (mishap == Mishap.REFUSED) {
-      return Future.failedFuture(Failure.of(FailureCode.PRECONDITION_FAILED, "exists"));
+      return Future.failedFuture(KintsugiException.of(FailureCode.PRECONDITION_FAILED, "exists"));
     }
     if (mishap == Mishap.SESSION_CLOSED) {
-      return Future.failedFuture(Failure.of(FailureCode.CONFLICT, "closed", "what", "session"));
+      return Future.failedFuture(
+          KintsugiException.of(FailureCode.CONFLICT, "closed", "what", "session"));
     }
     var expected = commit.condition().ifMatch();
     var there = current.get(commit.key());
     if (expected != null && (there == null || !there.info().etag().equals(expected))) {
-      return Future.failedFuture(Failure.of(FailureCode.PRECONDITION_FAILED, "another"));
+      return Future.failedFuture(KintsugiException.of(FailureCode.PRECONDITION_FAILED, "another"));
     }
     if (mishap == Mishap.SILENT) {
       return Promise.<Committed>promise().future();
@@ -138,7 +139,7 @@ final class FakeCatalog {
         new ObjectEntry(
             commit.bucket(), commit.key(), commit.versionId(), commit.info(), commit.segments()));
     if (mishap == Mishap.ANSWER_LOST) {
-      return Future.failedFuture(Failure.of(FailureCode.UNAVAILABLE, "connection lost"));
+      return Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, "connection lost"));
     }
     return Future.succeededFuture(new Committed(commit.versionId(), 1, commit.info()));
   }
@@ -168,12 +169,12 @@ final class FakeCatalog {
     return new ObjectEntry(entry.bucket(), entry.key(), entry.versionId(), entry.info(), segments);
   }
 
-  private Future<SegmentSwapped> swap(SwapSegment question) {
-    swaps.add(question);
+  private Future<SegmentSwapped> swap(SwapSegment request) {
+    swaps.add(request);
     for (var entry : current.values()) {
       var segments = new ArrayList<>(entry.segments());
-      segments.replaceAll(segment ->
-          segment.writeId().equals(question.oldWriteId()) ? question.segment() : segment);
+      segments.replaceAll(
+          segment -> segment.writeId().equals(request.oldWriteId()) ? request.segment() : segment);
       if (!segments.equals(entry.segments())) {
         current.put(
             entry.key(),
@@ -213,7 +214,7 @@ final class FakeCatalog {
         new Part(commit.number(), commit.sizeBytes(), commit.etag(), Instant.EPOCH));
   }
 
-  private static Failure notFound(String what) {
-    return Failure.of(FailureCode.NOT_FOUND, "no such " + what, "what", what);
+  private static KintsugiException notFound(String what) {
+    return KintsugiException.of(FailureCode.NOT_FOUND, "no such " + what, "what", what);
   }
 }

@@ -1,31 +1,31 @@
 package io.kintsugi.object;
 
-import io.kintsugi.contract.Evidence;
-import io.kintsugi.contract.OriginContract;
-import io.kintsugi.contract.OriginContract.OriginRef;
-import io.kintsugi.contract.OriginContract.OriginState;
-import io.kintsugi.contract.OriginContract.ReadShard;
-import io.kintsugi.contract.OriginContract.RecordWritten;
-import io.kintsugi.contract.OriginContract.RecordsWritten;
-import io.kintsugi.contract.OriginContract.ShardFinding;
-import io.kintsugi.contract.OriginContract.ShardOpened;
-import io.kintsugi.contract.OriginContract.ShardRecord;
-import io.kintsugi.contract.OriginContract.ShardWritten;
-import io.kintsugi.contract.OriginContract.VerifyShard;
-import io.kintsugi.contract.OriginContract.WriteRecords;
-import io.kintsugi.contract.OriginContract.WriteShard;
-import io.kintsugi.contract.Packed;
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.OriginRef;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.ReadShard;
+import io.kintsugi.contract.origin.OriginContract.RecordWritten;
+import io.kintsugi.contract.origin.OriginContract.RecordsWritten;
+import io.kintsugi.contract.origin.OriginContract.ShardFinding;
+import io.kintsugi.contract.origin.OriginContract.ShardOpened;
+import io.kintsugi.contract.origin.OriginContract.ShardRecord;
+import io.kintsugi.contract.origin.OriginContract.ShardWritten;
+import io.kintsugi.contract.origin.OriginContract.VerifyShard;
+import io.kintsugi.contract.origin.OriginContract.WriteRecords;
+import io.kintsugi.contract.origin.OriginContract.WriteShard;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.stream.ByteStreamSink;
+import io.kintsugi.core.stream.StreamTicket;
+import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.format.KeyRing;
-import io.kintsugi.format.Names;
 import io.kintsugi.format.ShardChecker;
 import io.kintsugi.format.ShardHeader;
-import io.kintsugi.format.Striping;
-import io.kintsugi.kernel.BlobSink;
-import io.kintsugi.kernel.BlobTicket;
-import io.kintsugi.kernel.Blobs;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
-import io.kintsugi.kernel.World;
+import io.kintsugi.format.StoragePaths;
+import io.kintsugi.format.StripeLayout;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -71,10 +71,10 @@ final class FakeOrigin {
   final Map<String, Buffer> files = new ConcurrentHashMap<>();
 
   /// Where those of the files lie that share one.
-  final Map<String, Packed> records = new ConcurrentHashMap<>();
+  final Map<String, PackLocation> records = new ConcurrentHashMap<>();
 
   /// How many records each question brought.
-  final List<Integer> questions = new CopyOnWriteArrayList<>();
+  final List<Integer> requests = new CopyOnWriteArrayList<>();
 
   final AtomicInteger reads = new AtomicInteger();
 
@@ -101,32 +101,33 @@ final class FakeOrigin {
   /// Whatever is looked at is damaged.
   volatile boolean readsBackWrong;
 
-  private final World world;
+  private final RuntimeEnvironment env;
   private long packBytes;
 
-  FakeOrigin(World world, int number) {
-    this.world = world;
+  FakeOrigin(RuntimeEnvironment env, int number) {
+    this.env = env;
     id = "disk-" + number;
     incarnation = "%016x".formatted(0xabcdef00L + number);
   }
 
   void answer() {
-    world.bus().answer(OriginContract.WRITE_SHARD.at(id), this::write);
-    world.bus().answer(OriginContract.WRITE_RECORDS.at(id), this::write);
-    world.bus().answer(OriginContract.READ_SHARD.at(id), this::read);
-    world.bus().answer(OriginContract.VERIFY_SHARD.at(id), this::verify);
+    env.bus().handle(OriginContract.WRITE_SHARD.at(id), this::write);
+    env.bus().handle(OriginContract.WRITE_RECORDS.at(id), this::write);
+    env.bus().handle(OriginContract.READ_SHARD.at(id), this::read);
+    env.bus().handle(OriginContract.VERIFY_SHARD.at(id), this::verify);
   }
 
   private Future<ShardFinding> verify(VerifyShard verify) {
     var file = files.get(verify.name());
     if (file == null) {
-      return Future.failedFuture(Failure.of(FailureCode.NOT_FOUND, "no such shard"));
+      return Future.failedFuture(KintsugiException.of(FailureCode.NOT_FOUND, "no such shard"));
     }
-    var expected = ShardChecker.Expected.of(Names.parse(verify.name()).orElseThrow());
+    var expected = ShardChecker.Expected.of(StoragePaths.parse(verify.name()).orElseThrow());
     var report =
         ShardChecker.check(
             ShardChecker.Depth.DEEP, expected, KeyRing.of(House.KEY), file.getBytes());
-    var verdict = readsBackWrong ? Evidence.CORRUPT : Evidence.valueOf(report.verdict().name());
+    var verdict =
+        readsBackWrong ? ShardStatus.CORRUPT : ShardStatus.valueOf(report.verdict().name());
     return Future.succeededFuture(
         new ShardFinding(
             verify.name(),
@@ -169,18 +170,21 @@ final class FakeOrigin {
   private Future<ShardWritten> write(WriteShard write) {
     return switch (fault) {
       case WRITE_REFUSED ->
-          Future.failedFuture(Failure.of(FailureCode.UNAVAILABLE, id + " is not writable"));
-      case FULL -> Future.failedFuture(Failure.of(FailureCode.STORAGE_ERROR, id + " is full"));
+          Future.failedFuture(
+              KintsugiException.of(FailureCode.UNAVAILABLE, id + " is not writable"));
+      case FULL ->
+          Future.failedFuture(KintsugiException.of(FailureCode.STORAGE_ERROR, id + " is full"));
       case WRITE_HANGS -> Promise.<ShardWritten>promise().future();
       default -> receive(write);
     };
   }
 
   private Future<RecordsWritten> write(WriteRecords write) {
-    questions.add(write.records().size());
+    requests.add(write.records().size());
     return switch (fault) {
       case WRITE_REFUSED ->
-          Future.failedFuture(Failure.of(FailureCode.UNAVAILABLE, id + " is not writable"));
+          Future.failedFuture(
+              KintsugiException.of(FailureCode.UNAVAILABLE, id + " is not writable"));
       case FULL ->
           Future.succeededFuture(
               new RecordsWritten(
@@ -191,7 +195,7 @@ final class FakeOrigin {
       default -> {
         var written = new RecordsWritten(write.records().stream().map(this::keep).toList());
         Promise<RecordsWritten> flushed = Promise.promise();
-        world.after(Duration.ofMillis(flushMillis), () -> flushed.complete(written));
+        env.after(Duration.ofMillis(flushMillis), () -> flushed.complete(written));
         yield flushed.future();
       }
     };
@@ -212,7 +216,7 @@ final class FakeOrigin {
       files.put(record.name(), asFile(bytes));
       return new RecordWritten(null, null, null);
     }
-    var packed = new Packed("packs/" + incarnation + "-1", packBytes, bytes.length());
+    var packed = new PackLocation("packs/" + incarnation + "-1", packBytes, bytes.length());
     packBytes += (bytes.length() + 63L) / 64 * 64;
     files.put(record.name(), asFile(bytes));
     records.put(record.name(), packed);
@@ -222,21 +226,21 @@ final class FakeOrigin {
   private static Buffer asFile(Buffer record) {
     return Buffer.buffer()
         .appendBuffer(record, 0, ShardHeader.BYTES)
-        .appendBytes(new byte[Striping.FILE_HEADER_BYTES - ShardHeader.BYTES])
+        .appendBytes(new byte[StripeLayout.FILE_HEADER_BYTES - ShardHeader.BYTES])
         .appendBuffer(record, ShardHeader.BYTES, record.length() - ShardHeader.BYTES);
   }
 
   private Future<ShardWritten> receive(WriteShard write) {
     Promise<ShardWritten> written = Promise.promise();
     var file = Buffer.buffer();
-    var source = world.blobs().accept(write.body(), Blobs.SHARD_WINDOW_BYTES);
+    var source = env.streams().accept(write.body(), StreamTransport.SHARD_WINDOW_BYTES);
     source.exceptionHandler(written::tryFail);
     source.handler(bytes -> {
       file.appendBuffer(bytes);
       if (fault == Fault.WRITE_STALLS) {
         source.pause();
       } else if (fault == Fault.WRITE_BREAKS && file.length() > PIECE_BYTES) {
-        var broken = Failure.of(FailureCode.UNAVAILABLE, id + " broke");
+        var broken = KintsugiException.of(FailureCode.UNAVAILABLE, id + " broke");
         source.cancel(broken);
         written.tryFail(broken);
       }
@@ -253,7 +257,7 @@ final class FakeOrigin {
   private Future<ShardOpened> read(ReadShard read) {
     reads.incrementAndGet();
     if (fault == Fault.UNREACHABLE || (fault == Fault.SPARED && !read.lastResort())) {
-      return Future.failedFuture(Failure.of(FailureCode.UNAVAILABLE, id + " is away"));
+      return Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, id + " is away"));
     }
     if (fault == Fault.READ_HANGS) {
       return Promise.<ShardOpened>promise().future();
@@ -264,7 +268,8 @@ final class FakeOrigin {
         || elsewhere
         || fault == Fault.GONE
         || !read.incarnation().equals(incarnation)) {
-      return Future.failedFuture(Failure.of(FailureCode.NOT_FOUND, "none", "what", "shard"));
+      return Future.failedFuture(
+          KintsugiException.of(FailureCode.NOT_FOUND, "none", "what", "shard"));
     }
     int from = (int) Math.min(read.offset(), file.length());
     int to = (int) Math.min(read.offset() + read.lengthBytes(), file.length());
@@ -276,15 +281,15 @@ final class FakeOrigin {
     private final Buffer file;
     private final int begin;
     private final int to;
-    private final BlobSink sink;
+    private final ByteStreamSink sink;
     private int at;
 
-    Sending(Buffer file, int from, int to, BlobTicket into) {
+    Sending(Buffer file, int from, int to, StreamTicket into) {
       this.file = file;
       this.begin = from;
       this.to = to;
       at = from;
-      sink = world.blobs().connect(into);
+      sink = env.streams().connect(into);
       open.incrementAndGet();
       sink.done().onComplete(_ -> open.decrementAndGet());
     }
@@ -295,7 +300,7 @@ final class FakeOrigin {
           return;
         }
         if (at > begin && fault == Fault.READ_BREAKS) {
-          sink.abort(Failure.of(FailureCode.UNAVAILABLE, id + " broke"));
+          sink.abort(KintsugiException.of(FailureCode.UNAVAILABLE, id + " broke"));
           return;
         }
         int end = Math.min(to, at + PIECE_BYTES);
@@ -303,7 +308,7 @@ final class FakeOrigin {
         sentBytes.addAndGet(end - at);
         at = end;
         if (pieceMillis > 0) {
-          world.after(Duration.ofMillis(pieceMillis), this::pump);
+          env.after(Duration.ofMillis(pieceMillis), this::pump);
           return;
         }
       }

@@ -1,7 +1,5 @@
 package io.kintsugi.object;
 
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Location;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.CopyObject;
 import io.kintsugi.contract.ObjectContract.CopyPart;
@@ -11,25 +9,27 @@ import io.kintsugi.contract.ObjectContract.PutObject;
 import io.kintsugi.contract.ObjectContract.PutPart;
 import io.kintsugi.contract.ObjectContract.Reading;
 import io.kintsugi.contract.ObjectContract.Stored;
-import io.kintsugi.contract.ObjectInfo;
-import io.kintsugi.contract.OriginContract;
-import io.kintsugi.contract.OriginContract.OriginRef;
-import io.kintsugi.contract.OriginContract.Origins;
-import io.kintsugi.contract.OriginContract.Place;
-import io.kintsugi.contract.OriginContract.Placement;
-import io.kintsugi.contract.Segment;
+import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.OriginRef;
+import io.kintsugi.contract.origin.OriginContract.Origins;
+import io.kintsugi.contract.origin.OriginContract.Place;
+import io.kintsugi.contract.origin.OriginContract.Placement;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.stream.ByteStreamSink;
+import io.kintsugi.core.stream.ByteStreamSource;
+import io.kintsugi.core.stream.StreamOffer;
+import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.format.ClusterKey;
-import io.kintsugi.format.Names;
+import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.kernel.BlobOffer;
-import io.kintsugi.kernel.BlobSink;
-import io.kintsugi.kernel.BlobSource;
-import io.kintsugi.kernel.Blobs;
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
-import io.kintsugi.kernel.VertxWorld;
-import io.kintsugi.kernel.World;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -52,9 +52,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Everything around the object verticle, played over the bus: catalog, origins, and a client.
-final class House extends VerticleBase {
+public final class House extends VerticleBase {
   static final ClusterKey KEY = ClusterKey.parse("5a".repeat(32));
-  private static final long PATIENCE_SECONDS = 60;
+  private static final long TIMEOUT_SECONDS = 60;
 
   final FakeCatalog catalog = new FakeCatalog();
   final List<FakeOrigin> origins = new ArrayList<>();
@@ -66,7 +66,7 @@ final class House extends VerticleBase {
   volatile int acknowledged = 1;
 
   private final int originCount;
-  private @Nullable World world;
+  private @Nullable RuntimeEnvironment env;
   private @Nullable Context ground;
 
   House(int originCount) {
@@ -83,12 +83,12 @@ final class House extends VerticleBase {
   /// What a client got.
   ///
   /// @param broken why the stream ended, if not well
-  record Got(Reading head, Buffer bytes, @Nullable Failure broken) {}
+  public record Got(Reading head, Buffer bytes, @Nullable KintsugiException broken) {}
 
   @Override
   public Future<?> start() {
-    var here = VertxWorld.of(vertx, new JsonObject());
-    world = here;
+    var here = VertxEnvironment.of(vertx, new JsonObject());
+    env = here;
     ground = context;
     catalog.answer(here.bus());
     for (int number = 0; number < originCount; number++) {
@@ -97,12 +97,12 @@ final class House extends VerticleBase {
       origins.add(origin);
     }
     here.bus()
-        .answer(
+        .handle(
             OriginContract.LIST_ORIGINS,
             _ ->
                 Future.succeededFuture(
                     new Origins(origins.stream().map(FakeOrigin::state).toList())));
-    here.bus().answer(OriginContract.PLACE, place -> Future.succeededFuture(place(place)));
+    here.bus().handle(OriginContract.PLACE, place -> Future.succeededFuture(place(place)));
     return here.bus().registered();
   }
 
@@ -120,8 +120,8 @@ final class House extends VerticleBase {
     return new Placement(refs, origins.size(), null, everywhere ? acknowledged : null);
   }
 
-  World world() {
-    return Objects.requireNonNull(world);
+  public RuntimeEnvironment env() {
+    return Objects.requireNonNull(env);
   }
 
   /// Does something on the client's context and waits for what comes of it.
@@ -133,29 +133,30 @@ final class House extends VerticleBase {
           .future()
           .toCompletionStage()
           .toCompletableFuture()
-          .orTimeout(PATIENCE_SECONDS, TimeUnit.SECONDS)
+          .orTimeout(TIMEOUT_SECONDS, TimeUnit.SECONDS)
           .join();
     } catch (CompletionException e) {
-      if (e.getCause() instanceof Failure failure) {
+      if (e.getCause() instanceof KintsugiException failure) {
         throw failure;
       }
       throw e;
     }
   }
 
-  Failure failing(Supplier<Future<?>> doing) {
+  KintsugiException failing(Supplier<Future<?>> doing) {
     return on(() ->
         doing
             .get()
-            .map(answer -> Failure.of(FailureCode.INTERNAL_ERROR, "went well: " + answer))
-            .otherwise(Failure::from));
+            .map(response ->
+                KintsugiException.of(FailureCode.INTERNAL_ERROR, "went well: " + response))
+            .otherwise(KintsugiException::from));
   }
 
-  Stored put(String key, Buffer body) {
-    return on(() -> putting(key, body, body.length(), Condition.NONE));
+  public Stored put(String key, Buffer body) {
+    return on(() -> putting(key, body, body.length(), WritePrecondition.NONE));
   }
 
-  Future<Stored> putting(String key, Buffer body, long sizeBytes, Condition condition) {
+  Future<Stored> putting(String key, Buffer body, long sizeBytes, WritePrecondition condition) {
     return sending(
         ObjectContract.PUT_OBJECT,
         (offer, _) ->
@@ -193,7 +194,7 @@ final class House extends VerticleBase {
                 null,
                 Map.of(),
                 Map.of(),
-                Condition.NONE,
+                WritePrecondition.NONE,
                 offer),
         body,
         ending);
@@ -209,8 +210,8 @@ final class House extends VerticleBase {
 
   /// Sends a whole body, and waits for its answer only until something holds.
   Future<Stored> forsaking(String key, Buffer body, BooleanSupplier waited) {
-    var sink = world().blobs().offer();
-    var question =
+    var sink = env().streams().offer();
+    var request =
         new PutObject(
             FakeCatalog.BUCKET,
             key,
@@ -218,29 +219,29 @@ final class House extends VerticleBase {
             null,
             Map.of(),
             Map.of(),
-            Condition.NONE,
+            WritePrecondition.NONE,
             sink.offer());
-    var answer = world().bus().askWhile(sink, ObjectContract.PUT_OBJECT, question);
+    var response = env().bus().requestWithBody(sink, ObjectContract.PUT_OBJECT, request);
     send(sink, body, 0, Ending.END);
     return until(waited, 1500)
         .compose(_ -> {
-          world()
+          env()
               .bus()
               .publish(ObjectContract.PUT_FORSAKEN, new ObjectContract.PutForsaken(sink.offer()));
-          return answer;
+          return response;
         });
   }
 
   private <Q extends Record, A extends Record> Future<A> sending(
-      Call<Q, A> call, BiFunction<BlobOffer, Long, Q> question, Buffer body, Ending ending) {
-    var sink = world().blobs().offer();
-    var answer =
-        world().bus().askWhile(sink, call, question.apply(sink.offer(), (long) body.length()));
+      RpcMethod<Q, A> call, BiFunction<StreamOffer, Long, Q> request, Buffer body, Ending ending) {
+    var sink = env().streams().offer();
+    var response =
+        env().bus().requestWithBody(sink, call, request.apply(sink.offer(), (long) body.length()));
     send(sink, body, 0, ending);
-    return answer;
+    return response;
   }
 
-  private static void send(BlobSink sink, Buffer body, int from, Ending ending) {
+  private static void send(ByteStreamSink sink, Buffer body, int from, Ending ending) {
     int at = from;
     while (at < body.length()) {
       if (sink.done().isComplete()) {
@@ -257,7 +258,7 @@ final class House extends VerticleBase {
     }
     switch (ending) {
       case END -> sink.end();
-      case ABORT -> sink.abort(Failure.of(FailureCode.CANCELLED, "the client went away"));
+      case ABORT -> sink.abort(KintsugiException.of(FailureCode.CANCELLED, "the client went away"));
       case NONE -> {}
     }
   }
@@ -266,35 +267,36 @@ final class House extends VerticleBase {
     return get(key, null, null, null);
   }
 
-  Got get(String key, @Nullable Long first, @Nullable Long last, @Nullable Long suffixBytes) {
+  public Got get(
+      String key, @Nullable Long first, @Nullable Long last, @Nullable Long suffixBytes) {
     return on(() -> getting(key, first, last, suffixBytes));
   }
 
   Future<Got> getting(
       String key, @Nullable Long first, @Nullable Long last, @Nullable Long suffixBytes) {
-    var source = world().blobs().await(Blobs.OBJECT_WINDOW_BYTES);
+    var source = env().streams().await(StreamTransport.OBJECT_WINDOW_BYTES);
     var bytes = Buffer.buffer();
     Promise<Boolean> ended = Promise.promise();
     source.handler(bytes::appendBuffer);
     source.endHandler(_ -> ended.tryComplete(true));
     source.exceptionHandler(ended::tryFail);
-    var question =
+    var request =
         new GetObject(FakeCatalog.BUCKET, key, null, first, last, suffixBytes, source.ticket());
-    return world()
+    return env()
         .bus()
-        .ask(ObjectContract.GET_OBJECT, question)
-        .onFailure(cause -> source.cancel(Failure.from(cause)))
+        .request(ObjectContract.GET_OBJECT, request)
+        .onFailure(cause -> source.cancel(KintsugiException.from(cause)))
         .compose(head ->
             ended
                 .future()
                 .map(_ -> new Got(head, bytes, null))
-                .recover(
-                    cause -> Future.succeededFuture(new Got(head, bytes, Failure.from(cause)))));
+                .recover(cause ->
+                    Future.succeededFuture(new Got(head, bytes, KintsugiException.from(cause)))));
   }
 
   Future<Stored> copying(
-      String from, String to, @Nullable Condition source, @Nullable ObjectInfo info) {
-    var question =
+      String from, String to, @Nullable WritePrecondition source, @Nullable ObjectInfo info) {
+    var request =
         new CopyObject(
             FakeCatalog.BUCKET,
             from,
@@ -303,13 +305,13 @@ final class House extends VerticleBase {
             FakeCatalog.BUCKET,
             to,
             info,
-            Condition.NONE,
+            WritePrecondition.NONE,
             to);
-    return world().bus().ask(ObjectContract.COPY_OBJECT, question);
+    return env().bus().request(ObjectContract.COPY_OBJECT, request);
   }
 
   Future<PartStored> copyingPart(String from, long first, long last) {
-    var question =
+    var request =
         new CopyPart(
             FakeCatalog.BUCKET,
             from,
@@ -322,14 +324,15 @@ final class House extends VerticleBase {
             FakeCatalog.UPLOAD,
             1,
             "whole");
-    return world().bus().ask(ObjectContract.COPY_PART, question);
+    return env().bus().request(ObjectContract.COPY_PART, request);
   }
 
   /// Reads the first bytes of an object and cancels.
   ///
   /// @return how many bytes came
   Future<Integer> stoppingAfterFirst(String key) {
-    return first(key, source -> source.cancel(Failure.of(FailureCode.CANCELLED, "enough")));
+    return first(
+        key, source -> source.cancel(KintsugiException.of(FailureCode.CANCELLED, "enough")));
   }
 
   /// Reads the first bytes of an object, takes no more for a while, and cancels.
@@ -338,26 +341,28 @@ final class House extends VerticleBase {
             key,
             source -> {
               source.pause();
-              later(600).onSuccess(_ -> source.cancel(Failure.of(FailureCode.CANCELLED, "enough")));
+              later(600)
+                  .onSuccess(
+                      _ -> source.cancel(KintsugiException.of(FailureCode.CANCELLED, "enough")));
             })
         .compose(bytes -> later(500).map(bytes));
   }
 
-  private Future<Integer> first(String key, Consumer<BlobSource> then) {
-    var source = world().blobs().await(Blobs.OBJECT_WINDOW_BYTES);
+  private Future<Integer> first(String key, Consumer<ByteStreamSource> then) {
+    var source = env().streams().await(StreamTransport.OBJECT_WINDOW_BYTES);
     Promise<Integer> came = Promise.promise();
     source.handler(bytes -> {
       if (came.tryComplete(bytes.length())) {
         then.accept(source);
       }
     });
-    var question = new GetObject(FakeCatalog.BUCKET, key, null, null, null, null, source.ticket());
-    return world().bus().ask(ObjectContract.GET_OBJECT, question).compose(_ -> came.future());
+    var request = new GetObject(FakeCatalog.BUCKET, key, null, null, null, null, source.ticket());
+    return env().bus().request(ObjectContract.GET_OBJECT, request).compose(_ -> came.future());
   }
 
   Future<Void> later(long millis) {
     Promise<Void> promise = Promise.promise();
-    world().after(Duration.ofMillis(millis), promise::complete);
+    env().after(Duration.ofMillis(millis), promise::complete);
     return promise.future();
   }
 
@@ -371,7 +376,7 @@ final class House extends VerticleBase {
       return Future.succeededFuture();
     }
     return tries == 0
-        ? Future.failedFuture(Failure.of(FailureCode.TIMEOUT, "waited in vain"))
+        ? Future.failedFuture(KintsugiException.of(FailureCode.TIMEOUT, "waited in vain"))
         : later(10).compose(_ -> until(condition, tries - 1));
   }
 
@@ -380,12 +385,13 @@ final class House extends VerticleBase {
   }
 
   /// The file of one shard, where the catalog says it lies.
-  Buffer file(Segment segment, Location at) {
+  Buffer file(Segment segment, ShardLocation at) {
     return Objects.requireNonNull(origin(at.originId()).files.get(name(segment, at)));
   }
 
-  static String name(Segment segment, Location at) {
-    return Names.shard(WriteId.parse(segment.writeId()), at.index(), WriteId.parse(at.attemptId()));
+  static String name(Segment segment, ShardLocation at) {
+    return StoragePaths.shard(
+        WriteId.parse(segment.writeId()), at.index(), WriteId.parse(at.attemptId()));
   }
 
   /// Turns one bit of a shard over.
@@ -398,7 +404,7 @@ final class House extends VerticleBase {
     return Objects.requireNonNull(catalog.entry(key)).segments().get(ordinal);
   }
 
-  static Buffer random(long seed, int sizeBytes) {
+  public static Buffer random(long seed, int sizeBytes) {
     var bytes = new byte[sizeBytes];
     new Random(seed).nextBytes(bytes);
     return Buffer.buffer(bytes);

@@ -2,12 +2,13 @@ package io.kintsugi.object;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Segment;
-import io.kintsugi.format.Footer;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.format.KeyRing;
-import io.kintsugi.format.Manifest;
-import io.kintsugi.kernel.Failure;
+import io.kintsugi.format.SegmentManifest;
+import io.kintsugi.format.ShardFooter;
+import io.kintsugi.object.support.DataPathConfig;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -23,16 +24,17 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
 
 /// A test of the object verticle, deployed alone with its neighbours played over the bus.
-abstract class InHouse {
+public abstract class InHouse {
   /// What hangs is given up soon, but not so soon that a pause of the machine looks like it.
-  static final Settings SETTINGS = new Settings(4L << 30, 1_500, 3_000, 1_000, 200, 131_072, 2_000);
+  static final DataPathConfig SETTINGS =
+      new DataPathConfig(4L << 30, 1_500, 3_000, 1_000, 200, 131_072, 2_000);
 
   static final int STRIPE = 3 * 262_080;
 
   final Vertx vertx = Vertx.vertx();
-  final House house = new House(7);
+  public final House house = new House(7);
 
-  @TempDir Path folder;
+  @TempDir Path directory;
 
   String deployed = "";
 
@@ -42,11 +44,11 @@ abstract class InHouse {
     deploy(SETTINGS, 64_000_000);
   }
 
-  void redeploy(Settings settings) throws Exception {
+  void redeploy(DataPathConfig settings) throws Exception {
     redeploy(settings, 64_000_000);
   }
 
-  void redeploy(Settings settings, long budgetBytes) throws Exception {
+  void redeploy(DataPathConfig settings, long budgetBytes) throws Exception {
     await(vertx.undeploy(deployed));
     deploy(settings, budgetBytes);
   }
@@ -55,12 +57,12 @@ abstract class InHouse {
     return future.toCompletionStage().toCompletableFuture().get(60, TimeUnit.SECONDS);
   }
 
-  void deploy(Settings settings, long budgetBytes) throws Exception {
+  void deploy(DataPathConfig settings, long budgetBytes) throws Exception {
     deploy(settings, budgetBytes, 1);
   }
 
-  void deploy(Settings settings, long budgetBytes, int instances) throws Exception {
-    var keyFile = folder.resolve("cluster.key");
+  void deploy(DataPathConfig settings, long budgetBytes, int instances) throws Exception {
+    var keyFile = directory.resolve("cluster.key");
     Files.writeString(keyFile, House.KEY.revealHex());
     var config =
         new JsonObject().put("keyFile", keyFile.toString()).put("streamBudgetBytes", budgetBytes);
@@ -94,20 +96,20 @@ abstract class InHouse {
     return HexFormat.of().formatHex(digest);
   }
 
-  Manifest manifest(Segment segment) {
+  SegmentManifest manifest(Segment segment) {
     var file = house.file(segment, segment.locations().getFirst()).getBytes();
     var decoded =
-        Footer.decode(
+        ShardFooter.decode(
             file,
             file.length - segment.footerBytes(),
             segment.footerBytes(),
             KeyRing.of(House.KEY));
-    assertThat(decoded).isInstanceOf(Footer.Decoded.Ok.class);
-    return ((Footer.Decoded.Ok) decoded).manifest();
+    assertThat(decoded).isInstanceOf(ShardFooter.Decoded.Ok.class);
+    return ((ShardFooter.Decoded.Ok) decoded).manifest();
   }
 
-  Failure failingPut(int size) {
+  KintsugiException failingPut(int size) {
     var body = House.random(1, size);
-    return house.failing(() -> house.putting("k", body, size, Condition.NONE));
+    return house.failing(() -> house.putting("k", body, size, WritePrecondition.NONE));
   }
 }

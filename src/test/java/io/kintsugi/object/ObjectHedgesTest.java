@@ -5,9 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.contract.CacheContract;
 import io.kintsugi.contract.CacheContract.CopyOpened;
 import io.kintsugi.contract.MetricsContract;
-import io.kintsugi.contract.OriginContract;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.object.FakeOrigin.Fault;
+import io.kintsugi.object.read.HedgeDecision;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.time.Duration;
@@ -31,12 +32,12 @@ class ObjectHedgesTest extends InHouse {
   void begin() {
     house.on(() -> {
       house
-          .world()
+          .env()
           .bus()
-          .listen(
+          .subscribe(
               MetricsContract.USAGE,
               usage -> usage.counts().forEach((name, more) -> counts.merge(name, more, Long::sum)));
-      return house.world().bus().registered();
+      return house.env().bus().registered();
     });
     house.put("k", body);
   }
@@ -63,7 +64,7 @@ class ObjectHedgesTest extends InHouse {
     slow.fault = Fault.READ_STALLS;
     read(1);
     house.awaitUntil(() -> count("hedges_won_total") >= 1 && slow.open.get() == 0);
-    assertThat(count("hedged_reads_total")).isBetween(1L, (long) Hedge.SAVED_MAX + 2);
+    assertThat(count("hedged_reads_total")).isBetween(1L, (long) HedgeDecision.SAVED_MAX + 2);
   }
 
   @Test
@@ -103,7 +104,7 @@ class ObjectHedgesTest extends InHouse {
     if (away.stream().allMatch(origin -> origin.reads.get() >= 2)) {
       away.forEach(origin -> origin.fault = Fault.NONE);
     } else {
-      house.world().after(Duration.ofMillis(10), () -> returnOnceAskedAgain(away));
+      house.env().after(Duration.ofMillis(10), () -> returnOnceAskedAgain(away));
     }
   }
 
@@ -137,22 +138,21 @@ class ObjectHedgesTest extends InHouse {
   void copied() {
     var made = Instant.parse("2026-01-02T03:04:05Z");
     house.on(() -> {
-      var world = house.world();
-      world
-          .bus()
-          .answer(
+      var env = house.env();
+      env.bus()
+          .handle(
               CacheContract.READ_COPY,
               wanted -> {
-                var sink = world.blobs().connect(wanted.into());
+                var sink = env.streams().connect(wanted.into());
                 sink.write(body);
                 sink.end();
                 return Future.succeededFuture(new CopyOpened(made));
               });
       house.origins.forEach(origin -> {
         origin.health = "unhealthy";
-        world.bus().publish(OriginContract.ORIGIN_CHANGED, origin.state());
+        env.bus().publish(OriginContract.ORIGIN_CHANGED, origin.state());
       });
-      return world.bus().registered();
+      return env.bus().registered();
     });
     int before = reads();
     var got = house.get("k", null, null, null);

@@ -3,12 +3,12 @@ package io.kintsugi.object;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
-import io.kintsugi.contract.CatalogHealContract.Damage;
-import io.kintsugi.contract.Evidence;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Location;
-import io.kintsugi.contract.Segment;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.object.FakeOrigin.Fault;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -42,7 +42,7 @@ class ObjectReadFaultsTest extends InHouse {
   }
 
   /// @return whether it is damage, and not only silence
-  private boolean harm(Segment segment, Location at, int kind) {
+  private boolean harm(Segment segment, ShardLocation at, int kind) {
     var origin = house.origin(at.originId());
     switch (kind) {
       case 0 -> origin.fault = Fault.GONE;
@@ -71,7 +71,7 @@ class ObjectReadFaultsTest extends InHouse {
   /// The disks are slower than the reader: it waits for several blocks of a copy at once.
   @Test
   void copiesTakeTurnsAndNoByteIsMissed() {
-    house.catalog.layout = new Layout(1, 1);
+    house.catalog.layout = new ErasureLayout(1, 1);
     var body = House.random(7, 200 * 262_080);
     house.put("k", body);
     house.origins.forEach(origin -> origin.pieceMillis = 1);
@@ -95,8 +95,8 @@ class ObjectReadFaultsTest extends InHouse {
     assertThat(house.catalog.damages)
         .extracting(Damage::shardIndex, Damage::evidence, Damage::attemptId)
         .containsExactlyInAnyOrder(
-            tuple(0, Evidence.CORRUPT, segment.locations().get(0).attemptId()),
-            tuple(2, Evidence.MISSING, missing.attemptId()));
+            tuple(0, ShardStatus.CORRUPT, segment.locations().get(0).attemptId()),
+            tuple(2, ShardStatus.MISSING, missing.attemptId()));
     assertThat(house.catalog.reports).allMatch(report -> report.cause().equals("read"));
     assertThat(house.catalog.hints.getFirst().cause()).isEqualTo("read");
   }
@@ -192,9 +192,11 @@ class ObjectReadFaultsTest extends InHouse {
     var segment = entry.segments().getFirst();
     var rows = new ArrayList<>(segment.locations());
     var first = rows.get(0);
-    rows.set(0, new Location(0, first.attemptId(), first.originId(), first.incarnation(), false));
+    rows.set(
+        0, new ShardLocation(0, first.attemptId(), first.originId(), first.incarnation(), false));
     var second = rows.get(1);
-    rows.set(1, new Location(1, second.attemptId(), second.originId(), "00000000000000ff", true));
+    rows.set(
+        1, new ShardLocation(1, second.attemptId(), second.originId(), "00000000000000ff", true));
     house.catalog.replace("k", Rows.withLocations(entry, rows));
     int before = reads(first) + reads(second);
     assertWhole("k", body);
@@ -202,7 +204,7 @@ class ObjectReadFaultsTest extends InHouse {
     assertNoDamage();
   }
 
-  private int reads(Location at) {
+  private int reads(ShardLocation at) {
     return house.origin(at.originId()).reads.get();
   }
 

@@ -2,11 +2,11 @@ package io.kintsugi.object;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Location;
-import io.kintsugi.contract.OriginContract.Place;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.origin.OriginContract.Place;
+import io.kintsugi.core.FailureCode;
 import java.util.HashSet;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;
@@ -19,7 +19,7 @@ class ObjectStrategiesTest extends InHouse {
   private static final int SMALL = 5_000;
   private static final int LARGE = 900_000;
 
-  private List<Location> put(String key, int size) {
+  private List<ShardLocation> put(String key, int size) {
     var body = House.random(size, size);
     house.put(key, body);
     assertWhole(key, body);
@@ -36,8 +36,8 @@ class ObjectStrategiesTest extends InHouse {
   void everyOriginGetsACopy(int size) {
     house.catalog.strategy = "Replicated";
     var locations = put("k", size);
-    assertThat(locations).hasSize(7).allMatch(Location::landed);
-    assertThat(house.segment("k", 0).layout()).isEqualTo(new Layout(1, 6));
+    assertThat(locations).hasSize(7).allMatch(ShardLocation::landed);
+    assertThat(house.segment("k", 0).layout()).isEqualTo(new ErasureLayout(1, 6));
     var ids = new HashSet<String>();
     locations.forEach(at -> ids.add(at.originId()));
     assertThat(ids).hasSize(7);
@@ -52,7 +52,7 @@ class ObjectStrategiesTest extends InHouse {
     fail(FakeOrigin.Fault.WRITE_REFUSED, 3);
     var locations = put("k", size);
     assertThat(locations).hasSize(7);
-    assertThat(locations.stream().filter(Location::landed)).hasSize(3);
+    assertThat(locations.stream().filter(ShardLocation::landed)).hasSize(3);
     assertThat(house.catalog.commits.getLast().segments().getFirst().locations())
         .as("whoever commits it hears what is owed")
         .hasSize(7);
@@ -66,7 +66,8 @@ class ObjectStrategiesTest extends InHouse {
     house.acknowledged = 4;
     fail(FakeOrigin.Fault.WRITE_REFUSED, 3);
     var failure =
-        house.failing(() -> house.putting("k", House.random(1, size), size, Condition.NONE));
+        house.failing(
+            () -> house.putting("k", House.random(1, size), size, WritePrecondition.NONE));
     assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
     assertThat(house.catalog.entry("k")).isNull();
   }
@@ -79,7 +80,8 @@ class ObjectStrategiesTest extends InHouse {
     house.acknowledged = 4;
     house.origins.subList(3, 7).forEach(origin -> origin.placed = false);
     var failure =
-        house.failing(() -> house.putting("k", House.random(1, size), size, Condition.NONE));
+        house.failing(
+            () -> house.putting("k", House.random(1, size), size, WritePrecondition.NONE));
     assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
     assertThat(failure.text()).contains("4 copies must be flushed", "3 can be written");
     assertThat(house.origins).allMatch(origin -> origin.files.isEmpty());
@@ -100,7 +102,7 @@ class ObjectStrategiesTest extends InHouse {
     }
   }
 
-  private long spread(int question) {
-    return house.asked.get(question).spread();
+  private long spread(int request) {
+    return house.asked.get(request).spread();
   }
 }

@@ -2,17 +2,18 @@ package io.kintsugi.object;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogContract.CommitObject;
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.ObjectInfo;
-import io.kintsugi.contract.Segment;
+import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.format.KeyRing;
-import io.kintsugi.format.Names;
+import io.kintsugi.format.ShardCheckStatus;
 import io.kintsugi.format.ShardChecker;
 import io.kintsugi.format.ShardDigest;
-import io.kintsugi.format.ShardVerdict;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.format.StoragePaths;
+import io.kintsugi.object.support.DataPathConfig;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.time.Instant;
@@ -37,7 +38,7 @@ class ObjectVerticleTest extends InHouse {
       assertWhole("k" + size, body);
       assertThat(stored.info().etag()).isEqualTo(md5(body));
       assertThat(stored.info().metadata()).containsEntry("owner", "ann");
-      var layout = size <= 131_072 ? new Layout(1, 2) : new Layout(3, 2);
+      var layout = size <= 131_072 ? new ErasureLayout(1, 2) : new ErasureLayout(3, 2);
       assertThat(house.segment("k" + size, 0).layout()).isEqualTo(layout);
       assertThat(house.segment("k" + size, 0).writeId()).isEqualTo(stored.versionId());
     }
@@ -54,14 +55,14 @@ class ObjectVerticleTest extends InHouse {
         var file = house.file(segment, at).getBytes();
         assertThat(at.landed()).isTrue();
         assertThat(file).hasSize((int) segment.shardBytes());
-        var name = Names.parse(House.name(segment, at)).orElseThrow();
+        var name = StoragePaths.parse(House.name(segment, at)).orElseThrow();
         var report =
             ShardChecker.check(
                 ShardChecker.Depth.FORENSIC,
                 ShardChecker.Expected.of(name),
                 KeyRing.of(House.KEY),
                 file);
-        assertThat(report.verdict()).as("%s", report).isEqualTo(ShardVerdict.HEALTHY);
+        assertThat(report.verdict()).as("%s", report).isEqualTo(ShardCheckStatus.HEALTHY);
         int from = file.length - segment.footerBytes();
         footers.add(ShardDigest.ofFooter(Arrays.copyOfRange(file, from, file.length)));
       }
@@ -71,7 +72,7 @@ class ObjectVerticleTest extends InHouse {
 
   @Test
   void aLongObjectIsCutIntoSegments() throws Exception {
-    redeploy(new Settings(1_000_000, 1_500, 3_000, 1_000, 200, 131_072, 2_000));
+    redeploy(new DataPathConfig(1_000_000, 1_500, 3_000, 1_000, 200, 131_072, 2_000));
     var body = House.random(5, 3_000_000);
     var stored = house.put("long", body);
     var segments = Objects.requireNonNull(house.catalog.entry("long")).segments();
@@ -111,7 +112,7 @@ class ObjectVerticleTest extends InHouse {
   @Test
   void aSmallRangeReadsOnlyTheCellsConcerned() throws Exception {
     // What is late would be read elsewhere too.
-    redeploy(Settings.USUAL);
+    redeploy(DataPathConfig.USUAL);
     house.put("k", House.random(7, 3 * STRIPE));
     long before = house.origins.stream().mapToLong(origin -> origin.sentBytes.get()).sum();
     house.get("k", (long) STRIPE, STRIPE + 99L, null);
@@ -192,7 +193,7 @@ class ObjectVerticleTest extends InHouse {
   @Test
   void aCopyIsRefusedIfItsSourceIsNotAsExpected() {
     house.put("k", House.random(1, 500));
-    var other = new Condition("0".repeat(32), null);
+    var other = new WritePrecondition("0".repeat(32), null);
     assertThat(house.failing(() -> house.copying("k", "copy", other, null)).code())
         .isEqualTo(FailureCode.PRECONDITION_FAILED);
     assertThat(house.catalog.entry("copy")).isNull();
@@ -222,7 +223,7 @@ class ObjectVerticleTest extends InHouse {
     house.on(() -> {
       var puts = new ArrayList<Future<?>>();
       for (int i = 0; i < 12; i++) {
-        puts.add(house.putting("k" + i, body, body.length(), Condition.NONE));
+        puts.add(house.putting("k" + i, body, body.length(), WritePrecondition.NONE));
       }
       return Future.all(puts);
     });

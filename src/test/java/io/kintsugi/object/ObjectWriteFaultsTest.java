@@ -3,13 +3,14 @@ package io.kintsugi.object;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Location;
 import io.kintsugi.contract.ObjectContract;
-import io.kintsugi.contract.ObjectInfo;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.object.FakeOrigin.Fault;
+import io.kintsugi.object.support.DataPathConfig;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.List;
@@ -26,7 +27,8 @@ class ObjectWriteFaultsTest extends InHouse {
   void aBodyOfAnotherSizeLeavesNothing() {
     var body = House.random(4, 300_000);
     for (long announced : new long[] {0, 299_999, 300_001}) {
-      var failure = house.failing(() -> house.putting("k", body, announced, Condition.NONE));
+      var failure =
+          house.failing(() -> house.putting("k", body, announced, WritePrecondition.NONE));
       assertThat(failure.code()).isEqualTo(FailureCode.INVALID_REQUEST);
     }
     assertThat(house.catalog.commits).isEmpty();
@@ -56,7 +58,7 @@ class ObjectWriteFaultsTest extends InHouse {
     house.origins.subList(4, 7).forEach(origin -> origin.placed = false);
     var body = House.random(1, 2 * STRIPE);
     house.put("k", body);
-    assertThat(house.segment("k", 0).layout()).isEqualTo(new Layout(2, 2));
+    assertThat(house.segment("k", 0).layout()).isEqualTo(new ErasureLayout(2, 2));
     assertWhole("k", body);
     house.catalog.onShortage = "refuse";
     house.on(() -> house.later(1_100));
@@ -112,7 +114,7 @@ class ObjectWriteFaultsTest extends InHouse {
             house.forsaking(
                 "k",
                 House.random(1, 1000),
-                () -> house.origins.stream().anyMatch(origin -> !origin.questions.isEmpty())));
+                () -> house.origins.stream().anyMatch(origin -> !origin.requests.isEmpty())));
     assertThat(failure.code()).isEqualTo(FailureCode.CANCELLED);
     assertThat(house.catalog.commits).isEmpty();
   }
@@ -136,14 +138,14 @@ class ObjectWriteFaultsTest extends InHouse {
     house.put("fresh", fresh);
     house.origins.forEach(origin -> {
       origin.flushMillis = 300;
-      origin.questions.clear();
+      origin.requests.clear();
     });
     var info = new ObjectInfo(0, "", "image/png", Map.of(), Map.of(), Instant.EPOCH);
     var copied =
         house.on(() -> {
           var copying = house.copying("k", "k", null, info);
           return house
-              .until(() -> house.origins.stream().anyMatch(o -> !o.questions.isEmpty()), 1500)
+              .until(() -> house.origins.stream().anyMatch(o -> !o.requests.isEmpty()), 1500)
               .compose(_ -> {
                 house.catalog.replace("k", requireNonNull(house.catalog.entry("fresh")));
                 return copying;
@@ -164,7 +166,7 @@ class ObjectWriteFaultsTest extends InHouse {
           Future<?> copy =
               part ? house.copyingPart("from", 0, 9) : house.copying("from", "whole", null, null);
           house
-              .world()
+              .env()
               .bus()
               .publish(ObjectContract.COPY_FORSAKEN, new ObjectContract.CopyForsaken("whole"));
           return copy;
@@ -175,9 +177,9 @@ class ObjectWriteFaultsTest extends InHouse {
 
   @Test
   void aSizeThatNoSegmentCanHaveTakesNoRoomForGood() throws Exception {
-    var endless = new Settings(1L << 42, 400, 3_000, 150, 200, 131_072, 2_000);
+    var endless = new DataPathConfig(1L << 42, 400, 3_000, 150, 200, 131_072, 2_000);
     redeploy(endless, 1_000_000);
-    house.failing(() -> house.putting("k", House.random(1, 10), 1L << 41, Condition.NONE));
+    house.failing(() -> house.putting("k", House.random(1, 10), 1L << 41, WritePrecondition.NONE));
     house.put("k", House.random(1, 10));
   }
 
@@ -189,7 +191,7 @@ class ObjectWriteFaultsTest extends InHouse {
         house.failing(() -> {
           // It never ends, so its room stays taken.
           house.stuck("stuck", body, body.length() + 1L);
-          return house.putting("k", body, body.length(), Condition.NONE);
+          return house.putting("k", body, body.length(), WritePrecondition.NONE);
         });
     assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
     assertThat(failure.detail("what")).isEqualTo("slow-down");
@@ -212,7 +214,7 @@ class ObjectWriteFaultsTest extends InHouse {
     house.origins.forEach(origin -> origin.fault = Fault.FLUSH_HANGS);
     int before = house.catalog.renewals.size();
     house.on(() -> {
-      house.putting("slow", House.random(1, 10), 10, Condition.NONE);
+      house.putting("slow", House.random(1, 10), 10, WritePrecondition.NONE);
       return Future.succeededFuture();
     });
     house.awaitUntil(() -> house.catalog.renewals.size() > before + 2);
@@ -244,7 +246,7 @@ class ObjectWriteFaultsTest extends InHouse {
             house.segment("k", 0).locations().stream()
                 .anyMatch(at -> at.originId().equals("disk-2"));
         assertThat(unlanded)
-            .extracting(Location::originId)
+            .extracting(ShardLocation::originId)
             .isEqualTo(used ? List.of("disk-2") : List.of());
         assertThat(house.catalog.hints).hasSize(used ? 1 : 0);
       }

@@ -2,11 +2,12 @@ package io.kintsugi.object;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Location;
-import io.kintsugi.contract.Segment;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.object.FakeOrigin.Fault;
+import io.kintsugi.object.support.DataPathConfig;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -29,7 +30,7 @@ class PackedObjectsTest extends InHouse {
     house.on(() -> {
       var puts = new ArrayList<Future<?>>();
       for (int i = 0; i < count; i++) {
-        puts.add(house.putting("k" + i, House.random(i, size), size, Condition.NONE));
+        puts.add(house.putting("k" + i, House.random(i, size), size, WritePrecondition.NONE));
       }
       return Future.all(puts);
     });
@@ -41,7 +42,7 @@ class PackedObjectsTest extends InHouse {
   }
 
   private int questions() {
-    return house.origins.stream().mapToInt(origin -> origin.questions.size()).sum();
+    return house.origins.stream().mapToInt(origin -> origin.requests.size()).sum();
   }
 
   private Set<String> origins(Segment segment) {
@@ -70,7 +71,9 @@ class PackedObjectsTest extends InHouse {
   @Test
   void aLargerObjectHasFilesOfItsOwn() {
     house.put("k", House.random(1, SMALL_MAX + 1));
-    assertThat(house.segment("k", 0).locations()).extracting(Location::packed).containsOnlyNulls();
+    assertThat(house.segment("k", 0).locations())
+        .extracting(ShardLocation::packed)
+        .containsOnlyNulls();
     assertThat(questions()).isZero();
   }
 
@@ -79,7 +82,9 @@ class PackedObjectsTest extends InHouse {
     redeploy(SETTINGS.withoutPacks());
     var body = House.random(1, 100);
     house.put("k", body);
-    assertThat(house.segment("k", 0).locations()).extracting(Location::packed).containsOnlyNulls();
+    assertThat(house.segment("k", 0).locations())
+        .extracting(ShardLocation::packed)
+        .containsOnlyNulls();
     assertWhole("k", body);
   }
 
@@ -101,14 +106,14 @@ class PackedObjectsTest extends InHouse {
     house.origins.forEach(origin -> origin.flushMillis = 1_000);
     var segments = putTogether(40, 4_000);
     assertThat(segments)
-        .allMatch(segment -> segment.locations().stream().allMatch(Location::landed));
-    assertThat(house.origins.stream().flatMap(origin -> origin.questions.stream()))
+        .allMatch(segment -> segment.locations().stream().allMatch(ShardLocation::landed));
+    assertThat(house.origins.stream().flatMap(origin -> origin.requests.stream()))
         .as("records of all questions")
         .satisfies(
             counts -> assertThat(counts.stream().mapToInt(Integer::intValue).sum()).isEqualTo(120));
     assertThat(house.origins)
         .as("a first one alone, the rest together")
-        .allMatch(origin -> origin.questions.size() <= 2);
+        .allMatch(origin -> origin.requests.size() <= 2);
     for (int i = 0; i < 40; i++) {
       assertWhole("k" + i, House.random(i, 4_000));
     }
@@ -116,11 +121,11 @@ class PackedObjectsTest extends InHouse {
 
   @Test
   void noQuestionBringsMoreThanFourMebibytes() throws Exception {
-    redeploy(Settings.USUAL);
+    redeploy(DataPathConfig.USUAL);
     house.origins.forEach(origin -> origin.flushMillis = 50);
     putTogether(100, SMALL_MAX);
     assertThat(house.origins)
-        .allMatch(origin -> origin.questions.stream().allMatch(records -> records <= 31));
+        .allMatch(origin -> origin.requests.stream().allMatch(records -> records <= 31));
     assertWhole("k99", House.random(99, SMALL_MAX));
   }
 
@@ -164,9 +169,9 @@ class PackedObjectsTest extends InHouse {
     var body = House.random(4, 5_000);
     var failure = house.failing(() -> house.aborting("k", body, 9_000));
     assertThat(failure.code()).isEqualTo(FailureCode.CANCELLED);
-    var other = house.failing(() -> house.putting("k", body, 4_999, Condition.NONE));
+    var other = house.failing(() -> house.putting("k", body, 4_999, WritePrecondition.NONE));
     assertThat(other.code()).isEqualTo(FailureCode.INVALID_REQUEST);
-    assertThat(house.failing(() -> house.putting("k", body, 5_001, Condition.NONE)).code())
+    assertThat(house.failing(() -> house.putting("k", body, 5_001, WritePrecondition.NONE)).code())
         .isEqualTo(FailureCode.INVALID_REQUEST);
     house.on(() -> house.later(100));
     assertThat(house.catalog.commits).isEmpty();
@@ -177,7 +182,7 @@ class PackedObjectsTest extends InHouse {
   void nothingIsCommittedThatIsNotFlushed() {
     house.origins.forEach(origin -> origin.fault = Fault.FLUSH_HANGS);
     house.on(() -> {
-      house.putting("k", House.random(1, 10), 10, Condition.NONE);
+      house.putting("k", House.random(1, 10), 10, WritePrecondition.NONE);
       return house.later(700);
     });
     assertThat(house.catalog.commits).isEmpty();

@@ -2,17 +2,18 @@ package io.kintsugi.object;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Location;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.Relaid;
 import io.kintsugi.contract.ObjectContract.RelaySegment;
-import io.kintsugi.contract.Segment;
-import io.kintsugi.format.Block;
-import io.kintsugi.format.Geometry;
-import io.kintsugi.format.Striping;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.format.ErasureGeometry;
+import io.kintsugi.format.ShardBlock;
+import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.object.support.DataPathConfig;
 import io.vertx.core.buffer.Buffer;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
@@ -38,14 +39,15 @@ class RelayTest extends InHouse {
   void aNarrowSegmentIsWrittenAnew() {
     var body = putNarrow();
     var old = house.segment("k", 0);
-    assertThat(old.layout()).isEqualTo(new Layout(2, 2));
+    assertThat(old.layout()).isEqualTo(new ErasureLayout(2, 2));
     var said = manifest(old);
-    var answer = house.on(() -> house.world().bus().ask(ObjectContract.RELAY_SEGMENT, wish(old)));
-    assertThat(answer.outcome()).isEqualTo(Relaid.RELAID);
+    var response =
+        house.on(() -> house.env().bus().request(ObjectContract.RELAY_SEGMENT, wish(old)));
+    assertThat(response.outcome()).isEqualTo(Relaid.RELAID);
     var swap = house.catalog.swaps.getFirst();
     assertThat(swap.oldWriteId()).isEqualTo(old.writeId());
     assertThat(swap.taskId()).isEqualTo(7);
-    assertThat(swap.segment().layout()).isEqualTo(new Layout(3, 2));
+    assertThat(swap.segment().layout()).isEqualTo(new ErasureLayout(3, 2));
     assertThat(house.get("k").bytes()).isEqualTo(body);
     var now = manifest(house.segment("k", 0));
     assertThat(now.etag()).isEqualTo(said.etag());
@@ -59,7 +61,7 @@ class RelayTest extends InHouse {
   @ValueSource(ints = {5_000, 900_000})
   @DisplayName("T9: the further segments of a long object are written anew with their own bytes")
   void whatFollowsTheFirstSegmentIsWrittenAnewToo(int rest) throws Exception {
-    redeploy(new Settings(1_000_000, 1_500, 3_000, 1_000, 200, 131_072, 2_000));
+    redeploy(new DataPathConfig(1_000_000, 1_500, 3_000, 1_000, 200, 131_072, 2_000));
     house.catalog.strategy = "Replicated";
     house.origins.subList(3, 7).forEach(origin -> origin.placed = false);
     var body = House.random(1, 2_000_000 + rest);
@@ -67,8 +69,9 @@ class RelayTest extends InHouse {
     house.origins.subList(0, 5).forEach(origin -> origin.placed = true);
     for (int ordinal : new int[] {2, 1, 0}) {
       var old = house.segment("k", ordinal);
-      var answer = house.on(() -> house.world().bus().ask(ObjectContract.RELAY_SEGMENT, wish(old)));
-      assertThat(answer.outcome()).isEqualTo(Relaid.RELAID);
+      var response =
+          house.on(() -> house.env().bus().request(ObjectContract.RELAY_SEGMENT, wish(old)));
+      assertThat(response.outcome()).isEqualTo(Relaid.RELAID);
     }
     assertThat(house.get("k").bytes()).isEqualTo(body);
   }
@@ -84,15 +87,17 @@ class RelayTest extends InHouse {
     var body = House.random(1, size);
     house.put("k", body);
     var old = house.segment("k", 0);
-    assertThat(old.layout()).isEqualTo(new Layout(1, 2));
-    var unneeded = house.on(() -> house.world().bus().ask(ObjectContract.RELAY_SEGMENT, wish(old)));
+    assertThat(old.layout()).isEqualTo(new ErasureLayout(1, 2));
+    var unneeded =
+        house.on(() -> house.env().bus().request(ObjectContract.RELAY_SEGMENT, wish(old)));
     assertThat(unneeded.outcome()).isEqualTo(Relaid.UNNEEDED);
     house.origins.subList(0, 5).forEach(origin -> origin.placed = true);
-    var answer = house.on(() -> house.world().bus().ask(ObjectContract.RELAY_SEGMENT, wish(old)));
-    assertThat(answer.outcome()).isEqualTo(Relaid.RELAID);
+    var response =
+        house.on(() -> house.env().bus().request(ObjectContract.RELAY_SEGMENT, wish(old)));
+    assertThat(response.outcome()).isEqualTo(Relaid.RELAID);
     var now = house.segment("k", 0);
-    assertThat(now.layout()).isEqualTo(new Layout(1, 4));
-    assertThat(now.locations()).allMatch(Location::landed).hasSize(5);
+    assertThat(now.layout()).isEqualTo(new ErasureLayout(1, 4));
+    assertThat(now.locations()).allMatch(ShardLocation::landed).hasSize(5);
     assertThat(now.locations()).allMatch(at -> (at.packed() == null) == (size > 131_072));
     assertThat(house.get("k").bytes()).isEqualTo(body);
     assertThat(manifest(now).etag()).isEqualTo(manifest(old).etag());
@@ -105,13 +110,14 @@ class RelayTest extends InHouse {
     house.origins.subList(3, 7).forEach(origin -> origin.placed = false);
     house.put("k", House.random(1, 5_000));
     var old = house.segment("k", 0);
-    assertThat(old.locations()).allMatch(Location::landed).hasSize(3);
+    assertThat(old.locations()).allMatch(ShardLocation::landed).hasSize(3);
     house.origins.subList(0, 5).forEach(origin -> origin.placed = true);
     house.origins.subList(1, 5).forEach(origin -> origin.flushMillis = 1_500);
-    var answer = house.on(() -> house.world().bus().ask(ObjectContract.RELAY_SEGMENT, wish(old)));
-    assertThat(answer.outcome()).isEqualTo(Relaid.RELAID);
+    var response =
+        house.on(() -> house.env().bus().request(ObjectContract.RELAY_SEGMENT, wish(old)));
+    assertThat(response.outcome()).isEqualTo(Relaid.RELAID);
     assertThat(house.segment("k", 0).locations())
-        .filteredOn(Location::landed)
+        .filteredOn(ShardLocation::landed)
         .hasSizeGreaterThanOrEqualTo(3);
   }
 
@@ -122,7 +128,7 @@ class RelayTest extends InHouse {
     var old = house.segment("k", 0);
     var failure =
         house.failing(
-            () -> house.world().bus().ask(ObjectContract.RELAY_SEGMENT, wish(old)).mapEmpty());
+            () -> house.env().bus().request(ObjectContract.RELAY_SEGMENT, wish(old)).mapEmpty());
     assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
     assertThat(house.catalog.swaps).isEmpty();
   }
@@ -131,8 +137,9 @@ class RelayTest extends InHouse {
   void whatIsAsWideAsItShouldBeIsLeftAlone() {
     house.put("k", House.random(1, 2 * STRIPE));
     var whole = house.segment("k", 0);
-    var answer = house.on(() -> house.world().bus().ask(ObjectContract.RELAY_SEGMENT, wish(whole)));
-    assertThat(answer.outcome()).isEqualTo(Relaid.UNNEEDED);
+    var response =
+        house.on(() -> house.env().bus().request(ObjectContract.RELAY_SEGMENT, wish(whole)));
+    assertThat(response.outcome()).isEqualTo(Relaid.UNNEEDED);
     assertThat(house.catalog.swaps).isEmpty();
   }
 
@@ -146,7 +153,7 @@ class RelayTest extends InHouse {
     house.origins.get(4).readsBackWrong = true;
     var failure =
         house.failing(
-            () -> house.world().bus().ask(ObjectContract.RELAY_SEGMENT, wish(old)).mapEmpty());
+            () -> house.env().bus().request(ObjectContract.RELAY_SEGMENT, wish(old)).mapEmpty());
     assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
     assertThat(house.catalog.swaps).isEmpty();
   }
@@ -154,13 +161,14 @@ class RelayTest extends InHouse {
   /// Writes a byte of a shard over as if it had been meant so: its block stays sound.
   private void forge(Segment segment, int index) {
     var layout = segment.layout();
-    var striping = new Striping(new Geometry(layout.k(), layout.m()), segment.sizeBytes());
-    house.flip(segment, index, Striping.FILE_HEADER_BYTES + Striping.HEAD_BYTES + 5);
+    var striping =
+        new StripeLayout(new ErasureGeometry(layout.k(), layout.m()), segment.sizeBytes());
+    house.flip(segment, index, StripeLayout.FILE_HEADER_BYTES + StripeLayout.HEAD_BYTES + 5);
     var file = house.file(segment, segment.locations().get(index));
     var bytes = file.getBytes();
-    Block.encodeHead(
+    ShardBlock.encodeHead(
         bytes,
-        Striping.FILE_HEADER_BYTES,
+        StripeLayout.FILE_HEADER_BYTES,
         WriteId.parse(segment.writeId()),
         index,
         layout.k(),
@@ -179,7 +187,7 @@ class RelayTest extends InHouse {
     assertThat(house.get("k").bytes()).as("no block of it looks bad").isNotEqualTo(body);
     var failure =
         house.failing(
-            () -> house.world().bus().ask(ObjectContract.RELAY_SEGMENT, wish(old)).mapEmpty());
+            () -> house.env().bus().request(ObjectContract.RELAY_SEGMENT, wish(old)).mapEmpty());
     assertThat(failure.code()).isEqualTo(FailureCode.CORRUPT);
     assertThat(house.catalog.swaps).isEmpty();
   }

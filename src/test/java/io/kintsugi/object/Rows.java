@@ -1,7 +1,7 @@
 package io.kintsugi.object;
 
-import io.kintsugi.contract.CatalogContract.ObjectEntry;
-import io.kintsugi.contract.Location;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
+import io.kintsugi.contract.model.ShardLocation;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,11 +19,11 @@ final class Rows {
                 .filter(origin ->
                     segment.locations().stream().noneMatch(at -> at.originId().equals(origin.id)))
                 .toList());
-    var rows = new ArrayList<Location>();
+    var rows = new ArrayList<ShardLocation>();
     for (var at : segment.locations()) {
       var origin = free.remove();
       var moved =
-          new Location(
+          new ShardLocation(
               at.index(),
               "e".repeat(31) + at.index(),
               origin.id,
@@ -39,7 +39,7 @@ final class Rows {
     house.catalog.replace(key, withLocations(entry, rows));
   }
 
-  static ObjectEntry withLocations(ObjectEntry entry, List<Location> rows) {
+  static ObjectEntry withLocations(ObjectEntry entry, List<ShardLocation> rows) {
     var old = entry.segments().getFirst();
     var segment = old.withLocations(rows);
     return new ObjectEntry(

@@ -1,8 +1,8 @@
 package io.kintsugi.origin;
 
+import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
-import io.kintsugi.driver.Fault;
-import io.kintsugi.driver.LocalDriver;
+import io.kintsugi.driver.local.LocalDriver;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -21,9 +21,9 @@ import org.jspecify.annotations.Nullable;
 
 /// A real folder on which writes, reads and openings can be made to fail or hang.
 final class FaultyDriver extends ForwardingDriver {
-  volatile @Nullable Fault onWrite;
-  volatile @Nullable Fault onRead;
-  volatile @Nullable Fault onFolderFlush;
+  volatile @Nullable DriverError onWrite;
+  volatile @Nullable DriverError onRead;
+  volatile @Nullable DriverError onDirectoryFlush;
   volatile @Nullable CountDownLatch hangOnRead;
   volatile boolean readOnly;
   volatile long freeBytes = -1;
@@ -31,16 +31,16 @@ final class FaultyDriver extends ForwardingDriver {
   volatile @Nullable CountDownLatch hangOnFlush;
 
   /// One for each flush of a pack to come, until there are no more.
-  final Queue<Fault> onFlush = new ConcurrentLinkedQueue<>();
+  final Queue<DriverError> onFlush = new ConcurrentLinkedQueue<>();
 
-  final AtomicInteger folderFlushes = new AtomicInteger();
-  volatile @Nullable CountDownLatch hangOnFolderFlush;
+  final AtomicInteger directoryFlushes = new AtomicInteger();
+  volatile @Nullable CountDownLatch hangOnDirectoryFlush;
 
   /// One for each flush of a folder to come, until there are no more.
-  final Queue<Fault> onFolderFlushes = new ConcurrentLinkedQueue<>();
+  final Queue<DriverError> onDirectoryFlushes = new ConcurrentLinkedQueue<>();
 
   /// One for each flush of a file to come, until there are no more.
-  final Queue<Fault> onFileFlush = new ConcurrentLinkedQueue<>();
+  final Queue<DriverError> onFileFlush = new ConcurrentLinkedQueue<>();
 
   final AtomicInteger fileFlushes = new AtomicInteger();
 
@@ -59,12 +59,12 @@ final class FaultyDriver extends ForwardingDriver {
   volatile long flushDelayMillis;
 
   /// One for each listing to come, until there are no more.
-  final Queue<Fault> onList = new ConcurrentLinkedQueue<>();
+  final Queue<DriverError> onList = new ConcurrentLinkedQueue<>();
 
   final AtomicInteger lists = new AtomicInteger();
 
   /// What listing these folders fails with.
-  final Map<String, Fault> onFolder = new ConcurrentHashMap<>();
+  final Map<String, DriverError> onDirectory = new ConcurrentHashMap<>();
 
   /// Names of which listings tell nothing else.
   final Set<String> untold = ConcurrentHashMap.newKeySet();
@@ -95,7 +95,7 @@ final class FaultyDriver extends ForwardingDriver {
     super(new LocalDriver(root));
   }
 
-  private static void raise(@Nullable Fault fault) throws DriverException {
+  private static void raise(@Nullable DriverError fault) throws DriverException {
     if (fault != null) {
       throw new DriverException(fault);
     }
@@ -134,18 +134,18 @@ final class FaultyDriver extends ForwardingDriver {
   }
 
   @Override
-  public List<String> list(String folder) throws DriverException {
+  public List<String> list(String directory) throws DriverException {
     lists.incrementAndGet();
     raise(onRead);
     raise(onList.poll());
-    raise(onFolder.get(folder));
-    return super.list(folder);
+    raise(onDirectory.get(directory));
+    return super.list(directory);
   }
 
   @Override
-  public Page list(String folder, String after, int limit) throws DriverException {
-    raise(onFolder.get(folder));
-    var page = super.list(folder, after, limit);
+  public Page list(String directory, String after, int limit) throws DriverException {
+    raise(onDirectory.get(directory));
+    var page = super.list(directory, after, limit);
     return new Page(page.entries().stream().map(this::told).toList(), page.next());
   }
 
@@ -266,9 +266,9 @@ final class FaultyDriver extends ForwardingDriver {
           await(hangOnRead);
           delay(readDelayMillis);
           raise(onRead);
-          raise(breaks.get() == openedAt ? null : new Fault.Disconnected(name, "closed"));
+          raise(breaks.get() == openedAt ? null : new DriverError.Disconnected(name, "closed"));
           if (badSpot >= position && badSpot < position + target.remaining()) {
-            raise(new Fault.Io(name, "Input/output error"));
+            raise(new DriverError.Io(name, "Input/output error"));
           }
           return file.read(target, position);
         } finally {
@@ -288,12 +288,12 @@ final class FaultyDriver extends ForwardingDriver {
   }
 
   @Override
-  public void flushFolder(String folder) throws DriverException {
-    folderFlushes.incrementAndGet();
-    await(hangOnFolderFlush);
-    raise(onFolderFlushes.poll());
-    raise(onFolderFlush);
-    super.flushFolder(folder);
+  public void flushDirectory(String directory) throws DriverException {
+    directoryFlushes.incrementAndGet();
+    await(hangOnDirectoryFlush);
+    raise(onDirectoryFlushes.poll());
+    raise(onDirectoryFlush);
+    super.flushDirectory(directory);
   }
 
   @Override
@@ -323,7 +323,7 @@ final class FaultyDriver extends ForwardingDriver {
   }
 
   @Override
-  public boolean isWritable(String folder) throws DriverException {
-    return !readOnly && super.isWritable(folder);
+  public boolean isWritable(String directory) throws DriverException {
+    return !readOnly && super.isWritable(directory);
   }
 }

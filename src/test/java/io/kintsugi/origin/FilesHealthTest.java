@@ -1,29 +1,29 @@
 package io.kintsugi.origin;
 
-import static io.kintsugi.kernel.FailureCode.UNAVAILABLE;
+import static io.kintsugi.core.FailureCode.UNAVAILABLE;
 import static io.kintsugi.origin.OriginVerticleTest.assertFails;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
-import io.kintsugi.contract.FilesContract;
-import io.kintsugi.contract.FilesContract.FileStamp;
-import io.kintsugi.contract.FilesContract.FindFile;
-import io.kintsugi.contract.FilesContract.HashFile;
-import io.kintsugi.contract.FilesContract.ListFileOrigins;
-import io.kintsugi.contract.FilesContract.ListFiles;
-import io.kintsugi.contract.OriginContract.OriginState;
-import io.kintsugi.contract.OriginDefinition;
-import io.kintsugi.contract.OriginHealthContract;
-import io.kintsugi.contract.OriginHealthContract.ForceHealth;
-import io.kintsugi.contract.OriginHealthContract.GetOriginHealth;
-import io.kintsugi.contract.OriginHealthContract.HealthError;
-import io.kintsugi.contract.OriginHealthContract.OriginHealth;
-import io.kintsugi.contract.OriginHealthContract.Transition;
-import io.kintsugi.driver.Fault;
-import io.kintsugi.driver.Leftovers;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
+import io.kintsugi.contract.origin.OriginFileReadContract.HashFile;
+import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
+import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
+import io.kintsugi.contract.origin.OriginHealthContract;
+import io.kintsugi.contract.origin.OriginHealthContract.ForceHealth;
+import io.kintsugi.contract.origin.OriginHealthContract.GetOriginHealth;
+import io.kintsugi.contract.origin.OriginHealthContract.HealthError;
+import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
+import io.kintsugi.contract.origin.OriginHealthContract.Transition;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.driver.DriverError;
+import io.kintsugi.driver.TempFileCleanup;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
 import io.vertx.junit5.VertxExtension;
@@ -52,13 +52,13 @@ import org.junit.jupiter.api.io.TempDir;
 /// Origins for plain files are judged as those for shards are (B4, B6, B9).
 @ExtendWith(VertxExtension.class)
 class FilesHealthTest {
-  @TempDir Path folder;
+  @TempDir Path directory;
   private House house;
   private final Map<String, FaultyDriver> drivers = new ConcurrentHashMap<>();
 
   @BeforeEach
   void build(Vertx vertx) throws Exception {
-    house = new House(vertx, folder).origin("nas", "role", OriginDefinition.FILES);
+    house = new House(vertx, directory).origin("nas", "role", OriginDefinition.FILES);
     var files = Files.createDirectories(house.root("nas"));
     Files.write(files.resolve("a"), new byte[10]);
     Files.write(files.resolve("b"), new byte[10]);
@@ -86,11 +86,14 @@ class FilesHealthTest {
   }
 
   private OriginState state() throws Exception {
-    return house.ask(FilesContract.LIST_FILE_ORIGINS, new ListFileOrigins()).origins().getFirst();
+    return house
+        .ask(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins())
+        .origins()
+        .getFirst();
   }
 
   private FileStamp find(String path) throws Exception {
-    return house.ask(FilesContract.FIND_FILE.at("nas"), new FindFile(path)).stamp();
+    return house.ask(OriginFileReadContract.FIND_FILE.at("nas"), new FindFile(path)).stamp();
   }
 
   private byte[] read(String path, FileStamp stamp) throws Exception {
@@ -153,7 +156,7 @@ class FilesHealthTest {
             .put("local", new JsonObject().put("calmMillis", 3_000).put("recheckMillis", 60_000)));
     start();
     var stamp = find("a");
-    driver().onRead = new Fault.Disconnected("a", "the connection broke");
+    driver().onRead = new DriverError.Disconnected("a", "the connection broke");
     assertFails(UNAVAILABLE, () -> read("a", stamp));
     house.checkUntil("nas", "healthy");
     for (int i = 0; i < 5; i++) {
@@ -165,7 +168,9 @@ class FilesHealthTest {
     assertFails(UNAVAILABLE, () -> find("a"));
     assertThat(driver().opened.get()).isEqualTo(opened);
     assertThat(
-            house.ask(FilesContract.LIST_FILES.at("nas"), new ListFiles("", "", 10, true)).files())
+            house
+                .ask(OriginFileReadContract.LIST_FILES.at("nas"), new ListFiles("", "", 10, true))
+                .files())
         .hasSize(2);
     assertThat(breaker("list")).isEqualTo("closed");
     driver().onRead = null;
@@ -215,10 +220,10 @@ class FilesHealthTest {
     driver().untold.add("ill");
     for (var fault :
         List.of(
-            new Fault.Denied("lost+found"),
-            new Fault.Io("lost+found", "it is broken"),
-            new Fault.Unsayable("lost+found", "File name too long"))) {
-      driver().onFolder.put("lost+found", fault);
+            new DriverError.Denied("lost+found"),
+            new DriverError.Io("lost+found", "it is broken"),
+            new DriverError.Unsayable("lost+found", "File name too long"))) {
+      driver().onDirectory.put("lost+found", fault);
       for (int max : new int[] {1, 2, 100}) {
         var unread = new ArrayList<String>();
         assertThat(walk(max, unread)).as("in pages of %d", max).containsExactly("a", "b", "z/y");
@@ -226,7 +231,7 @@ class FilesHealthTest {
       }
       var after = Instant.now().plusSeconds(3600);
       var swept =
-          new Leftovers(driver(), after, Set.of(), _ -> false)
+          new TempFileCleanup(driver(), after, Set.of(), _ -> false)
               .sweep(Duration.ofMinutes(1), new Random(1));
       assertThat(swept.unread()).isPositive();
       assertThat(swept.whole()).isTrue();
@@ -241,7 +246,9 @@ class FilesHealthTest {
     var found = new ArrayList<String>();
     @Nullable String after = "";
     while (after != null) {
-      var page = house.ask(FilesContract.LIST_FILES.at("nas"), new ListFiles("", after, max, true));
+      var page =
+          house.ask(
+              OriginFileReadContract.LIST_FILES.at("nas"), new ListFiles("", after, max, true));
       page.files().forEach(file -> found.add(file.path()));
       page.unread().forEach(one -> unread.add(one.path()));
       after = page.next();
@@ -265,15 +272,20 @@ class FilesHealthTest {
     driver().readDelayMillis = 200;
     assertFails(
         FailureCode.TIMEOUT,
-        () -> house.ask(FilesContract.HASH_FILE.at("nas"), new HashFile("long", stamp, 0, 1_000)));
+        () ->
+            house.ask(
+                OriginFileReadContract.HASH_FILE.at("nas"), new HashFile("long", stamp, 0, 1_000)));
     driver().awaitClosedReads(1);
     assertThat(driver().reads.get()).isBetween(1, 10);
     driver().readDelayMillis = 0;
-    driver().onRead = new Fault.Io("a", "Input/output error");
+    driver().onRead = new DriverError.Io("a", "Input/output error");
     assertThatThrownBy(() ->
-            house.ask(FilesContract.HASH_FILE.at("nas"), new HashFile("a", find("a"), 0, 60_000)))
+            house.ask(
+                OriginFileReadContract.HASH_FILE.at("nas"),
+                new HashFile("a", find("a"), 0, 60_000)))
         .satisfies(thrown ->
-            assertThat(Failure.from(thrown).detail("what")).isEqualTo(FilesContract.UNREAD));
+            assertThat(KintsugiException.from(thrown).detail("what"))
+                .isEqualTo(OriginFileReadContract.UNREAD));
   }
 
   @Test

@@ -1,37 +1,37 @@
 package io.kintsugi.origin;
 
-import static io.kintsugi.kernel.FailureCode.CONFLICT;
-import static io.kintsugi.kernel.FailureCode.NOT_FOUND;
-import static io.kintsugi.kernel.FailureCode.UNAVAILABLE;
+import static io.kintsugi.core.FailureCode.CONFLICT;
+import static io.kintsugi.core.FailureCode.NOT_FOUND;
+import static io.kintsugi.core.FailureCode.UNAVAILABLE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.contract.CatalogOriginContract.OriginRow;
-import io.kintsugi.contract.FilesContract;
-import io.kintsugi.contract.FilesContract.FileStamp;
-import io.kintsugi.contract.FilesContract.FindFile;
-import io.kintsugi.contract.FilesContract.HashFile;
-import io.kintsugi.contract.FilesContract.ListFileOrigins;
-import io.kintsugi.contract.FilesContract.ListFiles;
-import io.kintsugi.contract.FilesContract.ListedFile;
-import io.kintsugi.contract.OriginContract;
-import io.kintsugi.contract.OriginContract.ListOrigins;
-import io.kintsugi.contract.OriginContract.OriginState;
-import io.kintsugi.contract.OriginContract.Place;
-import io.kintsugi.contract.OriginDefinition;
-import io.kintsugi.contract.RegistryContract;
-import io.kintsugi.contract.RegistryContract.ChangeOrigin;
-import io.kintsugi.contract.RegistryContract.CreateOrigin;
-import io.kintsugi.contract.RegistryContract.DrainOrigin;
-import io.kintsugi.contract.RegistryContract.GetPool;
-import io.kintsugi.contract.RegistryContract.OriginChange;
-import io.kintsugi.contract.RegistryContract.OriginView;
-import io.kintsugi.contract.RegistryContract.RemoveOrigin;
-import io.kintsugi.contract.Secrets;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Place;
+import io.kintsugi.contract.origin.OriginCredentials;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
+import io.kintsugi.contract.origin.OriginFileReadContract.HashFile;
+import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
+import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
+import io.kintsugi.contract.origin.OriginFileReadContract.ListedFile;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.ChangeOrigin;
+import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
+import io.kintsugi.contract.origin.OriginRegistryContract.DrainOrigin;
+import io.kintsugi.contract.origin.OriginRegistryContract.GetPool;
+import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
+import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
+import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.io.IOException;
@@ -61,14 +61,14 @@ class FilesOriginTest {
       new OriginChange(null, 7, null, null, null, null, null, null, null, null, null, null);
   private static final Instant AT = Instant.parse("2026-01-02T03:04:05.25Z");
 
-  @TempDir Path folder;
+  @TempDir Path directory;
   private House house;
   private Path files;
   private String life;
 
   @BeforeEach
   void build(Vertx vertx) throws Exception {
-    house = new House(vertx, folder);
+    house = new House(vertx, directory);
     files = Files.createDirectories(house.root("files"));
     life = house.origin("disk-1").start();
   }
@@ -80,7 +80,8 @@ class FilesOriginTest {
 
   private OriginView create(String id, Path path) throws Exception {
     return house.ask(
-        RegistryContract.CREATE_ORIGIN, new CreateOrigin(definition(id, path), Secrets.NONE));
+        OriginRegistryContract.CREATE_ORIGIN,
+        new CreateOrigin(definition(id, path), OriginCredentials.NONE));
   }
 
   private void write(String path, byte[] bytes) throws IOException {
@@ -90,20 +91,20 @@ class FilesOriginTest {
     Files.setLastModifiedTime(file, FileTime.from(AT));
     // The clock of a file system goes in steps: what is written next is to bear another time.
     var time = Files.getAttribute(file, "unix:ctime");
-    while (Files.getAttribute(Files.write(folder.resolve("clock"), new byte[1]), "unix:ctime")
+    while (Files.getAttribute(Files.write(directory.resolve("clock"), new byte[1]), "unix:ctime")
         .equals(time)) {
       Thread.onSpinWait();
     }
   }
 
   private FileStamp find(String path) throws Exception {
-    return house.ask(FilesContract.FIND_FILE.at("nas"), new FindFile(path)).stamp();
+    return house.ask(OriginFileReadContract.FIND_FILE.at("nas"), new FindFile(path)).stamp();
   }
 
   private static void assertFails(FailureCode code, ThrowingCallable asking, String... words) {
     assertThatThrownBy(asking)
         .satisfies(thrown -> {
-          var failure = Failure.from(thrown);
+          var failure = KintsugiException.from(thrown);
           assertThat(failure.code()).as(failure.text()).isEqualTo(code);
           for (var word : words) {
             assertThat(failure.text()).contains(word);
@@ -112,7 +113,10 @@ class FilesOriginTest {
   }
 
   private OriginState state() throws Exception {
-    return house.ask(FilesContract.LIST_FILE_ORIGINS, new ListFileOrigins()).origins().getFirst();
+    return house
+        .ask(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins())
+        .origins()
+        .getFirst();
   }
 
   @Test
@@ -142,13 +146,13 @@ class FilesOriginTest {
     assertThat(
             house.ask(OriginContract.PLACE, new Place(2, List.of(), "RoundRobin", 10, 0)).origins())
         .hasSize(1);
-    assertThat(house.ask(RegistryContract.GET_POOL, new GetPool()).origins()).hasSize(1);
+    assertThat(house.ask(OriginRegistryContract.GET_POOL, new GetPool()).origins()).hasSize(1);
     assertFails(
         CONFLICT,
-        () -> house.ask(RegistryContract.DRAIN_ORIGIN, new DrainOrigin("nas", "start")),
+        () -> house.ask(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("nas", "start")),
         "plain files");
-    house.ask(RegistryContract.REMOVE_ORIGIN, new RemoveOrigin("nas", false));
-    assertThat(house.ask(FilesContract.LIST_FILE_ORIGINS, new ListFileOrigins()).origins())
+    house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("nas", false));
+    assertThat(house.ask(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins()).origins())
         .isEmpty();
     assertThat(files.resolve("holiday/a.jpg")).exists();
   }
@@ -158,7 +162,7 @@ class FilesOriginTest {
     assertFails(CONFLICT, () -> create("nas", house.root("nowhere")), "not there");
     assertFails(CONFLICT, () -> create("nas", house.root("disk-1")), "disk-1");
     assertFails(CONFLICT, () -> create("nas", house.root("disk-1").resolve("objects")), "disk-1");
-    assertFails(CONFLICT, () -> create("nas", folder), "disk-1");
+    assertFails(CONFLICT, () -> create("nas", directory), "disk-1");
     Files.copy(
         house.root("disk-1").resolve("kintsugi-origin.json"),
         files.resolve("kintsugi-origin.json"));
@@ -183,7 +187,9 @@ class FilesOriginTest {
     assertThat(state.reason()).contains("another folder");
     assertFails(
         UNAVAILABLE,
-        () -> house.ask(FilesContract.LIST_FILES.at("nas"), new ListFiles("", "", 10, true)));
+        () ->
+            house.ask(
+                OriginFileReadContract.LIST_FILES.at("nas"), new ListFiles("", "", 10, true)));
     assertThat(house.replace("nas").health()).isEqualTo("healthy");
     assertFails(NOT_FOUND, () -> find("a"));
     Files.delete(files);
@@ -196,7 +202,7 @@ class FilesOriginTest {
   void inAFolderThatIsNotThereNothingIsKnown() throws Exception {
     write("photos/2026/a", new byte[1]);
     create("nas", files);
-    var list = FilesContract.LIST_FILES.at("nas");
+    var list = OriginFileReadContract.LIST_FILES.at("nas");
     for (boolean deep : new boolean[] {true, false}) {
       var below = new ListFiles("photos/2027", "", 9, deep, "photos");
       assertThat(house.ask(list, below).files()).isEmpty();
@@ -205,7 +211,7 @@ class FilesOriginTest {
           () -> house.ask(list, new ListFiles("fotos", "", 9, deep, "fotos")),
           "no folder fotos");
     }
-    var find = FilesContract.FIND_FILE.at("nas");
+    var find = OriginFileReadContract.FIND_FILE.at("nas");
     assertFails(NOT_FOUND, () -> house.ask(find, new FindFile("photos/b", "photos")));
     assertFails(UNAVAILABLE, () -> house.ask(find, new FindFile("fotos/b", "fotos")), "fotos");
     assertThat(state().health()).isEqualTo("healthy");
@@ -236,14 +242,14 @@ class FilesOriginTest {
     assertThat(find("a").sizeBytes()).isEqualTo(3);
     assertFails(
         CONFLICT,
-        () -> house.ask(RegistryContract.REMOVE_ORIGIN, new RemoveOrigin("nas", true)),
+        () -> house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("nas", true)),
         "configuration");
     // Whatever is changed has everything read again of which the catalog has rows.
     create("box", Files.createDirectories(house.root("box")));
-    house.ask(RegistryContract.REMOVE_ORIGIN, new RemoveOrigin("box", false));
-    house.ask(RegistryContract.CHANGE_ORIGIN, new ChangeOrigin("disk-1", PRIORITY));
+    house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("box", false));
+    house.ask(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin("disk-1", PRIORITY));
     assertThat(state().id()).isEqualTo("nas");
-    house.ask(RegistryContract.CHANGE_ORIGIN, new ChangeOrigin("nas", PRIORITY));
+    house.ask(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin("nas", PRIORITY));
     assertThat(state().priority()).isEqualTo(7);
     house.stop(life);
     house.start();
@@ -273,7 +279,7 @@ class FilesOriginTest {
   void linksAreNothingWhereverTheyStand() throws Exception {
     write("a/b", new byte[3]);
     Files.createSymbolicLink(files.resolve("link"), files.resolve("a/b"));
-    Files.createSymbolicLink(files.resolve("out"), folder);
+    Files.createSymbolicLink(files.resolve("out"), directory);
     create("nas", files);
     for (var path : List.of("link", "out/cluster.key", "a", "a/b/c", "../x", "/etc/passwd", "")) {
       assertFails(NOT_FOUND, () -> find(path));
@@ -288,7 +294,9 @@ class FilesOriginTest {
     var all = new ArrayList<String>();
     @Nullable String next = after;
     while (next != null) {
-      var page = house.ask(FilesContract.LIST_FILES.at("nas"), new ListFiles(in, next, max, deep));
+      var page =
+          house.ask(
+              OriginFileReadContract.LIST_FILES.at("nas"), new ListFiles(in, next, max, deep));
       assertThat(page.files()).hasSizeLessThanOrEqualTo(max);
       page.files().stream().map(ListedFile::path).forEach(all::add);
       next = page.next();
@@ -327,7 +335,9 @@ class FilesOriginTest {
     assertThat(house.readFile("nas", "a/b", stamp, 700_000, 3))
         .containsExactly(bytes[700_000], bytes[700_001], bytes[700_002]);
     assertThat(house.readFile("nas", "a/b", stamp, bytes.length, 0)).isEmpty();
-    var hash = house.ask(FilesContract.HASH_FILE.at("nas"), new HashFile("a/b", stamp, 0, 60_000));
+    var hash =
+        house.ask(
+            OriginFileReadContract.HASH_FILE.at("nas"), new HashFile("a/b", stamp, 0, 60_000));
     assertThat(hash.sha256())
         .isEqualTo(HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(bytes)));
   }
@@ -344,7 +354,9 @@ class FilesOriginTest {
     assertFails(CONFLICT, () -> house.readFile("nas", "a", stamp, 0, 6), "changed");
     assertFails(
         CONFLICT,
-        () -> house.ask(FilesContract.HASH_FILE.at("nas"), new HashFile("a", stamp, 0, 60_000)));
+        () ->
+            house.ask(
+                OriginFileReadContract.HASH_FILE.at("nas"), new HashFile("a", stamp, 0, 60_000)));
   }
 
   @Test

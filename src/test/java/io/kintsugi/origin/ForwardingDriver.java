@@ -1,17 +1,17 @@
 package io.kintsugi.origin;
 
-import io.kintsugi.driver.Driver;
 import io.kintsugi.driver.DriverException;
+import io.kintsugi.driver.StorageDriver;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// Does what another driver does.
-abstract class ForwardingDriver implements Driver {
-  private final Driver real;
+public abstract class ForwardingDriver implements StorageDriver {
+  private final StorageDriver real;
 
-  ForwardingDriver(Driver real) {
+  public ForwardingDriver(StorageDriver real) {
     this.real = real;
   }
 
@@ -31,18 +31,18 @@ abstract class ForwardingDriver implements Driver {
   }
 
   @Override
-  public List<String> list(String folder) throws DriverException {
-    return real.list(folder);
+  public List<String> list(String directory) throws DriverException {
+    return real.list(directory);
   }
 
   @Override
-  public void createFolder(String folder) throws DriverException {
-    real.createFolder(folder);
+  public void createDirectory(String directory) throws DriverException {
+    real.createDirectory(directory);
   }
 
   @Override
-  public void removeFolder(String folder) throws DriverException {
-    real.removeFolder(folder);
+  public void removeDirectory(String directory) throws DriverException {
+    real.removeDirectory(directory);
   }
 
   @Override
@@ -51,8 +51,8 @@ abstract class ForwardingDriver implements Driver {
   }
 
   @Override
-  public Page list(String folder, String after, int limit) throws DriverException {
-    return real.list(folder, after, limit);
+  public Page list(String directory, String after, int limit) throws DriverException {
+    return real.list(directory, after, limit);
   }
 
   @Override
@@ -112,8 +112,8 @@ abstract class ForwardingDriver implements Driver {
   }
 
   @Override
-  public void flushFolder(String folder) throws DriverException {
-    real.flushFolder(folder);
+  public void flushDirectory(String directory) throws DriverException {
+    real.flushDirectory(directory);
   }
 
   @Override
@@ -152,13 +152,14 @@ abstract class ForwardingDriver implements Driver {
   }
 
   @Override
-  public boolean isWritable(String folder) throws DriverException {
-    return real.isWritable(folder);
+  public boolean isWritable(String directory) throws DriverException {
+    return real.isWritable(directory);
   }
 
   @Override
-  public @Nullable Watching watch(String folder, Consumer<Change> listener) throws DriverException {
-    return real.watch(folder, listener);
+  public @Nullable Watching watch(String directory, Consumer<Change> listener)
+      throws DriverException {
+    return real.watch(directory, listener);
   }
 
   /// A test may start its origin once more with the very driver that it stopped.

@@ -2,56 +2,56 @@ package io.kintsugi.origin;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.kintsugi.contract.CatalogHealContract;
-import io.kintsugi.contract.CatalogHealContract.Damage;
-import io.kintsugi.contract.CatalogHealContract.DamageReported;
-import io.kintsugi.contract.CatalogOriginContract;
-import io.kintsugi.contract.CatalogOriginContract.Cluster;
-import io.kintsugi.contract.CatalogOriginContract.OriginRow;
-import io.kintsugi.contract.CatalogOriginContract.OriginRows;
-import io.kintsugi.contract.CatalogOriginContract.SaveOriginRow;
-import io.kintsugi.contract.CatalogTreeContract;
-import io.kintsugi.contract.CatalogTreeContract.FileRoot;
-import io.kintsugi.contract.Done;
-import io.kintsugi.contract.FilesContract;
-import io.kintsugi.contract.FilesContract.FileStamp;
-import io.kintsugi.contract.FilesContract.ReadFile;
-import io.kintsugi.contract.OriginContract;
-import io.kintsugi.contract.OriginContract.Depth;
-import io.kintsugi.contract.OriginContract.ExpectedRecord;
-import io.kintsugi.contract.OriginContract.ExtentEnd;
-import io.kintsugi.contract.OriginContract.ListPacks;
-import io.kintsugi.contract.OriginContract.OriginState;
-import io.kintsugi.contract.OriginContract.Pack;
-import io.kintsugi.contract.OriginContract.ReadShard;
-import io.kintsugi.contract.OriginContract.RecordFindings;
-import io.kintsugi.contract.OriginContract.RecordWritten;
-import io.kintsugi.contract.OriginContract.RecordsWritten;
-import io.kintsugi.contract.OriginContract.ShardFinding;
-import io.kintsugi.contract.OriginContract.ShardRecord;
-import io.kintsugi.contract.OriginContract.ShardWritten;
-import io.kintsugi.contract.OriginContract.VerifyExtent;
-import io.kintsugi.contract.OriginContract.VerifyRecords;
-import io.kintsugi.contract.OriginContract.VerifyShard;
-import io.kintsugi.contract.OriginContract.WriteRecords;
-import io.kintsugi.contract.OriginContract.WriteShard;
-import io.kintsugi.contract.OriginDefinition;
-import io.kintsugi.contract.Packed;
-import io.kintsugi.contract.RegistryContract;
-import io.kintsugi.contract.RegistryContract.CreateOrigin;
-import io.kintsugi.contract.Secrets;
-import io.kintsugi.driver.Driver;
-import io.kintsugi.driver.LocalDriver;
-import io.kintsugi.kernel.BlobSource;
-import io.kintsugi.kernel.BlobTicket;
-import io.kintsugi.kernel.Blobs;
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
-import io.kintsugi.kernel.Json;
-import io.kintsugi.kernel.Topic;
-import io.kintsugi.kernel.VertxWorld;
-import io.kintsugi.kernel.World;
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.DamageReported;
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
+import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
+import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
+import io.kintsugi.contract.catalog.CatalogTreeContract;
+import io.kintsugi.contract.catalog.CatalogTreeContract.FileRoot;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.Depth;
+import io.kintsugi.contract.origin.OriginContract.ExpectedRecord;
+import io.kintsugi.contract.origin.OriginContract.ExtentEnd;
+import io.kintsugi.contract.origin.OriginContract.ListPacks;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Pack;
+import io.kintsugi.contract.origin.OriginContract.ReadShard;
+import io.kintsugi.contract.origin.OriginContract.RecordFindings;
+import io.kintsugi.contract.origin.OriginContract.RecordWritten;
+import io.kintsugi.contract.origin.OriginContract.RecordsWritten;
+import io.kintsugi.contract.origin.OriginContract.ShardFinding;
+import io.kintsugi.contract.origin.OriginContract.ShardRecord;
+import io.kintsugi.contract.origin.OriginContract.ShardWritten;
+import io.kintsugi.contract.origin.OriginContract.VerifyExtent;
+import io.kintsugi.contract.origin.OriginContract.VerifyRecords;
+import io.kintsugi.contract.origin.OriginContract.VerifyShard;
+import io.kintsugi.contract.origin.OriginContract.WriteRecords;
+import io.kintsugi.contract.origin.OriginContract.WriteShard;
+import io.kintsugi.contract.origin.OriginCredentials;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.Topic;
+import io.kintsugi.core.stream.ByteStreamSource;
+import io.kintsugi.core.stream.StreamTicket;
+import io.kintsugi.core.stream.StreamTransport;
+import io.kintsugi.driver.StorageDriver;
+import io.kintsugi.driver.local.LocalDriver;
 import io.vertx.core.Context;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
@@ -81,20 +81,20 @@ import org.jspecify.annotations.Nullable;
 
 /// The neighbours of the origins, played over the bus: the catalog, and those who put, get and
 /// scan. Every method waits for its answer.
-final class House {
+public final class House {
   static final String CLUSTER = "c".repeat(32);
   static final Instant CREATED = Instant.parse("2026-01-01T00:00:00Z");
   private static final int PIECE_BYTES = 100_000;
 
   /// Only what never comes takes so long, however slow the machine is.
-  static final Duration PATIENCE = Duration.ofSeconds(60);
+  static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   static {
-    Awaitility.setDefaultTimeout(PATIENCE);
+    Awaitility.setDefaultTimeout(TIMEOUT);
   }
 
   final Vertx vertx;
-  final Path folder;
+  final Path directory;
   final Map<String, OriginRow> rows = new ConcurrentHashMap<>();
   final List<String> saves = new CopyOnWriteArrayList<>();
   final List<OriginState> changes = new CopyOnWriteArrayList<>();
@@ -102,47 +102,47 @@ final class House {
   final List<Damage> damages = new CopyOnWriteArrayList<>();
   final Sessions sessions = new Sessions();
   final PlayedRegistry registry = new PlayedRegistry(rows);
-  volatile boolean catalogEmpty = true;
+  public volatile boolean catalogEmpty = true;
   volatile boolean refuseSaves;
 
   /// Why the catalog is not in use.
   volatile @Nullable String held;
 
   private final Context context;
-  private final World world;
+  private final RuntimeEnvironment env;
   private final JsonObject config = new JsonObject();
 
-  House(Vertx vertx, Path folder) throws Exception {
+  public House(Vertx vertx, Path directory) throws Exception {
     this.vertx = vertx;
-    this.folder = folder;
+    this.directory = directory;
     context = vertx.getOrCreateContext();
-    world = on(() -> Future.succeededFuture(VertxWorld.of(vertx, new JsonObject())));
-    var key = folder.resolve("cluster.key");
+    env = on(() -> Future.succeededFuture(VertxEnvironment.of(vertx, new JsonObject())));
+    var key = directory.resolve("cluster.key");
     Files.writeString(key, ShardFiles.KEY.revealHex() + "\n");
     config.put("keyFile", key.toString()).put("origins", new JsonArray());
     config.put("checkTimeoutMillis", 30_000);
     on(() -> {
-      var bus = world.bus();
-      bus.answer(
+      var bus = env.bus();
+      bus.handle(
           CatalogOriginContract.GET_CLUSTER,
           _ -> Future.succeededFuture(new Cluster(CLUSTER, CREATED, catalogEmpty, held)));
-      bus.answer(
+      bus.handle(
           CatalogOriginContract.LIST_ORIGIN_ROWS,
           _ -> Future.succeededFuture(new OriginRows(List.copyOf(rows.values()))));
-      bus.answer(CatalogOriginContract.SAVE_ORIGIN_ROW, this::save);
-      bus.listen(OriginContract.ORIGIN_CHANGED, changes::add);
+      bus.handle(CatalogOriginContract.SAVE_ORIGIN_ROW, this::save);
+      bus.subscribe(OriginContract.ORIGIN_CHANGED, changes::add);
       registry.answer(bus);
-      bus.answer(
+      bus.handle(
           CatalogTreeContract.GET_FILE_ROOT,
           q -> Future.succeededFuture(new FileRoot(q.originId(), roots.get(q.originId()))));
-      bus.answer(
+      bus.handle(
           CatalogTreeContract.SAVE_FILE_ROOT,
           root -> {
             roots.put(root.originId(), String.valueOf(root.identity()));
-            return Future.succeededFuture(new Done());
+            return Future.succeededFuture(new EmptyResponse());
           });
       sessions.answer(bus);
-      bus.answer(
+      bus.handle(
           CatalogHealContract.REPORT_DAMAGE,
           report -> {
             damages.addAll(report.damages());
@@ -156,7 +156,7 @@ final class House {
     var row = rows.get(wanted.originId());
     var before = row == null ? null : row.incarnation();
     if (refuseSaves || !Objects.equals(before, wanted.replaces())) {
-      return Future.failedFuture(Failure.of(FailureCode.CONFLICT, "not what it was"));
+      return Future.failedFuture(KintsugiException.of(FailureCode.CONFLICT, "not what it was"));
     }
     var saved =
         new OriginRow(
@@ -173,20 +173,20 @@ final class House {
     return Future.succeededFuture(saved);
   }
 
-  Path root(String id) {
-    return folder.resolve(id);
+  public Path root(String id) {
+    return directory.resolve(id);
   }
 
-  Path path(ShardFiles shards, int index, String id) {
+  public Path path(ShardFiles shards, int index, String id) {
     return root(id).resolve(shards.name(index).path());
   }
 
-  House with(String key, Object value) {
+  public House with(String key, Object value) {
     config.put(key, value);
     return this;
   }
 
-  House origin(String id, Object... more) {
+  public House origin(String id, Object... more) {
     var entry = new JsonObject().put("id", id).put("kind", "local");
     entry.put("path", root(id).toString());
     for (int i = 0; i < more.length; i += 2) {
@@ -200,46 +200,47 @@ final class House {
   void createFiles(String id) throws Exception {
     Files.createDirectories(root(id));
     ask(
-        RegistryContract.CREATE_ORIGIN,
+        OriginRegistryContract.CREATE_ORIGIN,
         new CreateOrigin(
             OriginDefinition.of(id, "local", Map.of("path", root(id).toString()))
                 .as(OriginDefinition.FILES),
-            Secrets.NONE));
+            OriginCredentials.NONE));
   }
 
-  String start() throws Exception {
+  public String start() throws Exception {
     return start(LocalDriver::new);
   }
 
-  String start(Function<Path, Driver> drivers) throws Exception {
+  public String start(Function<Path, StorageDriver> drivers) throws Exception {
     return await(
         vertx.deployVerticle(
             new OriginVerticle(drivers), new DeploymentOptions().setConfig(config.copy())));
   }
 
-  void stop(String deployment) throws Exception {
+  public void stop(String deployment) throws Exception {
     await(vertx.undeploy(deployment));
   }
 
-  <E extends Record> void listen(Topic<E> topic, Consumer<E> listener) throws Exception {
+  public <E extends Record> void listen(Topic<E> topic, Consumer<E> listener) throws Exception {
     on(() -> {
-      world.bus().listen(topic, listener);
-      return world.bus().registered();
+      env.bus().subscribe(topic, listener);
+      return env.bus().registered();
     });
   }
 
-  <Q extends Record, A extends Record> A ask(Call<Q, A> call, Q question) throws Exception {
-    return on(() -> world.bus().ask(call, question));
+  public <Q extends Record, A extends Record> A ask(RpcMethod<Q, A> call, Q request)
+      throws Exception {
+    return on(() -> env.bus().request(call, request));
   }
 
-  OriginState state(String id) throws Exception {
+  public OriginState state(String id) throws Exception {
     return ask(OriginContract.LIST_ORIGINS, new OriginContract.ListOrigins()).origins().stream()
         .filter(state -> state.id().equals(id))
         .findFirst()
         .orElseThrow();
   }
 
-  OriginState check(String id) throws Exception {
+  public OriginState check(String id) throws Exception {
     return ask(OriginContract.CHECK_ORIGIN, new OriginContract.CheckOrigin(id));
   }
 
@@ -248,7 +249,7 @@ final class House {
   OriginState checkUntil(String id, String health) throws Exception {
     long begin = System.nanoTime();
     var state = check(id);
-    while (!state.health().equals(health) && System.nanoTime() - begin < PATIENCE.toNanos()) {
+    while (!state.health().equals(health) && System.nanoTime() - begin < TIMEOUT.toNanos()) {
       await(vertx.timer(10, TimeUnit.MILLISECONDS));
       state = check(id);
     }
@@ -259,12 +260,12 @@ final class House {
     return ask(OriginContract.REPLACE_ORIGIN, new OriginContract.ReplaceOrigin(id));
   }
 
-  String incarnation(String id) {
+  public String incarnation(String id) {
     var row = rows.get(id);
     return row == null ? "0".repeat(16) : row.incarnation();
   }
 
-  ShardWritten write(String id, ShardFiles shards, int index) throws Exception {
+  public ShardWritten write(String id, ShardFiles shards, int index) throws Exception {
     return on(() -> begin(id, shards, index));
   }
 
@@ -276,11 +277,10 @@ final class House {
   /// Offers bytes under a name; must run on the context.
   Future<ShardWritten> begin(
       String id, String incarnation, String name, byte[] bytes, long told, boolean end) {
-    var sink = world.blobs().offer();
-    var answer =
-        world
-            .bus()
-            .askWhile(
+    var sink = env.streams().offer();
+    var response =
+        env.bus()
+            .requestWithBody(
                 sink,
                 OriginContract.WRITE_SHARD.at(id),
                 new WriteShard(name, incarnation, told, sink.offer()));
@@ -290,18 +290,18 @@ final class House {
     if (end) {
       sink.end();
     } else {
-      world.after(
+      env.after(
           Duration.ofMillis(50),
-          () -> sink.abort(Failure.of(FailureCode.CANCELLED, "the client went away")));
+          () -> sink.abort(KintsugiException.of(FailureCode.CANCELLED, "the client went away")));
     }
-    return answer;
+    return response;
   }
 
   byte[] read(String id, ShardFiles shards, int index, long offset, long length) throws Exception {
     return read(id, shards.name(index).path(), null, offset, length);
   }
 
-  byte[] read(String id, String name, @Nullable Packed packed, long offset, long length)
+  byte[] read(String id, String name, @Nullable PackLocation packed, long offset, long length)
       throws Exception {
     return read(
         id,
@@ -309,27 +309,26 @@ final class House {
             new ReadShard(name, incarnation(id), offset, length, ticket, packed, false, false));
   }
 
-  byte[] read(String id, Function<BlobTicket, ReadShard> question) throws Exception {
+  byte[] read(String id, Function<StreamTicket, ReadShard> request) throws Exception {
     return on(
             () -> {
-              var source = world.blobs().await(Blobs.SHARD_WINDOW_BYTES);
+              var source = env.streams().await(StreamTransport.SHARD_WINDOW_BYTES);
               var bytes = collect(source);
-              return world
-                  .bus()
-                  .ask(OriginContract.READ_SHARD.at(id), question.apply(source.ticket()))
-                  .onFailure(cause -> source.cancel(Failure.from(cause)))
+              return env.bus()
+                  .request(OriginContract.READ_SHARD.at(id), request.apply(source.ticket()))
+                  .onFailure(cause -> source.cancel(KintsugiException.from(cause)))
                   .compose(_ -> bytes);
             })
         .getBytes();
   }
 
   /// Whoever reads a shard, until he no longer wants to.
-  BlobSource reading(String id, ShardFiles shards, int index, long length) throws Exception {
+  ByteStreamSource reading(String id, ShardFiles shards, int index, long length) throws Exception {
     return on(() -> {
-      var source = world.blobs().await(Blobs.SHARD_WINDOW_BYTES);
+      var source = env.streams().await(StreamTransport.SHARD_WINDOW_BYTES);
       source.exceptionHandler(_ -> {});
       source.handler(_ -> {});
-      var question =
+      var request =
           new ReadShard(
               shards.name(index).path(),
               incarnation(id),
@@ -339,13 +338,13 @@ final class House {
               null,
               false,
               false);
-      return world.bus().ask(OriginContract.READ_SHARD.at(id), question).map(source);
+      return env.bus().request(OriginContract.READ_SHARD.at(id), request).map(source);
     });
   }
 
-  void cancel(BlobSource source) throws Exception {
+  void cancel(ByteStreamSource source) throws Exception {
     on(() -> {
-      source.cancel(Failure.of(FailureCode.CANCELLED, "no longer wanted"));
+      source.cancel(KintsugiException.of(FailureCode.CANCELLED, "no longer wanted"));
       return Future.succeededFuture();
     });
   }
@@ -355,14 +354,13 @@ final class House {
       throws Exception {
     return on(
             () -> {
-              var source = world.blobs().await(Blobs.SHARD_WINDOW_BYTES);
+              var source = env.streams().await(StreamTransport.SHARD_WINDOW_BYTES);
               var bytes = collect(source);
-              return world
-                  .bus()
-                  .ask(
-                      FilesContract.READ_FILE.at(id),
+              return env.bus()
+                  .request(
+                      OriginFileReadContract.READ_FILE.at(id),
                       new ReadFile(path, stamp, offset, length, source.ticket()))
-                  .onFailure(cause -> source.cancel(Failure.from(cause)))
+                  .onFailure(cause -> source.cancel(KintsugiException.from(cause)))
                   .compose(_ -> bytes);
             })
         .getBytes();
@@ -374,7 +372,7 @@ final class House {
   int bytesUntilFailure(String id, String path, FileStamp stamp, Runnable meanwhile)
       throws Exception {
     return on(() -> {
-      var source = world.blobs().await(Blobs.SHARD_WINDOW_BYTES);
+      var source = env.streams().await(StreamTransport.SHARD_WINDOW_BYTES);
       var all = Buffer.buffer();
       Promise<Integer> failed = Promise.promise();
       source.exceptionHandler(_ -> failed.complete(all.length()));
@@ -385,15 +383,14 @@ final class House {
         }
         all.appendBuffer(bytes);
       });
-      var question = new ReadFile(path, stamp, 0, stamp.sizeBytes(), source.ticket());
-      return world
-          .bus()
-          .ask(FilesContract.READ_FILE.at(id), question)
+      var request = new ReadFile(path, stamp, 0, stamp.sizeBytes(), source.ticket());
+      return env.bus()
+          .request(OriginFileReadContract.READ_FILE.at(id), request)
           .compose(_ -> failed.future());
     });
   }
 
-  private static Future<Buffer> collect(BlobSource source) {
+  private static Future<Buffer> collect(ByteStreamSource source) {
     Promise<Buffer> all = Promise.promise();
     var bytes = Buffer.buffer();
     source.exceptionHandler(all::tryFail);
@@ -408,7 +405,7 @@ final class House {
         new VerifyShard(shards.name(index).path(), incarnation(id), depth));
   }
 
-  ShardFinding verify(String id, ShardFiles shards, int index, Packed packed, Depth depth)
+  ShardFinding verify(String id, ShardFiles shards, int index, PackLocation packed, Depth depth)
       throws Exception {
     return ask(
         OriginContract.VERIFY_SHARD.at(id),
@@ -417,9 +414,8 @@ final class House {
 
   /// Asks to write records; must run on the context.
   Future<RecordsWritten> beginRecords(String id, ShardRecord... records) {
-    return world
-        .bus()
-        .ask(
+    return env.bus()
+        .request(
             OriginContract.WRITE_RECORDS.at(id),
             new WriteRecords(incarnation(id), List.of(records)));
   }
@@ -429,7 +425,7 @@ final class House {
   }
 
   /// Writes one record that is expected to land in a pack.
-  Packed packed(String id, ShardFiles shards, int index) throws Exception {
+  PackLocation packed(String id, ShardFiles shards, int index) throws Exception {
     var written = records(id, shards.record(index)).getFirst();
     if (written.packed() == null) {
       throw new AssertionError("not packed: " + written);
@@ -455,11 +451,10 @@ final class House {
     var told =
         on(
                 () -> {
-                  var source = world.blobs().await(Blobs.SHARD_WINDOW_BYTES);
+                  var source = env.streams().await(StreamTransport.SHARD_WINDOW_BYTES);
                   var bytes = collect(source);
-                  return world
-                      .bus()
-                      .ask(
+                  return env.bus()
+                      .request(
                           OriginContract.VERIFY_EXTENT.at(id),
                           new VerifyExtent(
                               leaf, incarnation(id), depth, bytesPerSecond, source.ticket()))
@@ -467,17 +462,17 @@ final class House {
                 })
             .toString(UTF_8);
     var lines = new ArrayList<>(told.lines().toList());
-    var end = Json.decode(lines.removeLast(), ExtentEnd.class);
+    var end = JsonCodec.decode(lines.removeLast(), ExtentEnd.class);
     return new Extent(
-        lines.stream().map(line -> Json.decode(line, ShardFinding.class)).toList(), end);
+        lines.stream().map(line -> JsonCodec.decode(line, ShardFinding.class)).toList(), end);
   }
 
-  World world() {
-    return world;
+  public RuntimeEnvironment env() {
+    return env;
   }
 
   /// Runs on the context of the house and waits.
-  <T> T on(Supplier<Future<T>> work) throws Exception {
+  public <T> T on(Supplier<Future<T>> work) throws Exception {
     Promise<T> done = Promise.promise();
     context.runOnContext(_ -> work.get().onComplete(done));
     return await(done.future());
@@ -488,7 +483,7 @@ final class House {
       return future
           .toCompletionStage()
           .toCompletableFuture()
-          .get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+          .get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     } catch (ExecutionException e) {
       throw e.getCause() instanceof Exception cause ? cause : e;
     } catch (TimeoutException e) {

@@ -1,11 +1,11 @@
 package io.kintsugi.origin;
 
-import io.kintsugi.contract.OriginDefinition;
-import io.kintsugi.contract.OriginMirrorContract.FileRefreshed;
-import io.kintsugi.contract.OriginMirrorContract.Trust;
-import io.kintsugi.contract.RegistryContract;
-import io.kintsugi.contract.RegistryContract.CreateOrigin;
-import io.kintsugi.contract.Secrets;
+import io.kintsugi.contract.origin.OriginCredentials;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginFileSyncContract.FileRefreshed;
+import io.kintsugi.contract.origin.OriginFileSyncContract.Trust;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
 import io.kintsugi.driver.CountedWire;
 import io.kintsugi.driver.S3Servers;
 import io.kintsugi.driver.SambaServer;
@@ -32,7 +32,7 @@ final class MirrorBed implements AutoCloseable {
   static final String NAME = "films/one";
   private static final int PIECE_BYTES = 1 << 20;
 
-  private final Path folder;
+  private final Path directory;
   private final House house;
   private final Mirrors mirrors;
   private final Map<String, CountedWire> wires = new HashMap<>();
@@ -44,9 +44,9 @@ final class MirrorBed implements AutoCloseable {
   /// @param wireBytes of the connection to the server, in both directions; 0 for a folder
   record Took(FileRefreshed told, long wireBytes, double seconds) {}
 
-  MirrorBed(Vertx vertx, Path folder) throws Exception {
-    this.folder = folder;
-    house = new House(vertx, Files.createDirectories(folder.resolve("house")));
+  MirrorBed(Vertx vertx, Path directory) throws Exception {
+    this.directory = directory;
+    house = new House(vertx, Files.createDirectories(directory.resolve("house")));
     mirrors = new Mirrors(house);
     house.origin("disk-1").start();
     for (var id : List.of("right", "local")) {
@@ -69,19 +69,19 @@ final class MirrorBed implements AutoCloseable {
   private void create(String kind, Map<String, String> settings, Map<String, String> secrets)
       throws Exception {
     house.ask(
-        RegistryContract.CREATE_ORIGIN,
+        OriginRegistryContract.CREATE_ORIGIN,
         new CreateOrigin(
             OriginDefinition.of(kind, kind, settings).as(OriginDefinition.FILES),
-            new Secrets(secrets)));
+            new OriginCredentials(secrets)));
   }
 
   private void sftp() throws Exception {
-    var server = SshServer.start(Files.createDirectories(folder.resolve("ssh")));
+    var server = SshServer.start(Files.createDirectories(directory.resolve("ssh")));
     servers.add(server::close);
     var wire = wire("sftp", server.port());
     var root = Files.createDirectory(server.data().resolve("root"));
     roots.put("sftp", root);
-    var hosts = folder.resolve("known_hosts");
+    var hosts = directory.resolve("known_hosts");
     Files.writeString(
         hosts,
         Files.readString(server.file("known_hosts"))
@@ -105,7 +105,7 @@ final class MirrorBed implements AutoCloseable {
   }
 
   private void smb() throws Exception {
-    var server = SambaServer.start(Files.createDirectories(folder.resolve("smb")));
+    var server = SambaServer.start(Files.createDirectories(directory.resolve("smb")));
     servers.add(server::close);
     var wire = wire("smb", server.port());
     roots.put("smb", Files.createDirectory(server.data().resolve("root")));
@@ -126,7 +126,7 @@ final class MirrorBed implements AutoCloseable {
   }
 
   private void s3() throws Exception {
-    var server = S3Servers.proxy(Files.createDirectories(folder.resolve("s3")));
+    var server = S3Servers.proxy(Files.createDirectories(directory.resolve("s3")));
     servers.add(server::close);
     var wire = wire("s3", server.port());
     roots.put("s3", server.bucket());

@@ -2,8 +2,8 @@ package io.kintsugi.origin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.OriginMirrorContract.Outcome;
-import io.kintsugi.contract.OriginMirrorContract.Trust;
+import io.kintsugi.contract.origin.OriginFileSyncContract.Outcome;
+import io.kintsugi.contract.origin.OriginFileSyncContract.Trust;
 import io.vertx.core.Vertx;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,7 +23,7 @@ class MirrorIT {
 
   private static final long BYTES_ELSEWHERE = LONG ? 1L << 30 : 24L << 20;
 
-  @TempDir static Path folder;
+  @TempDir static Path directory;
   private static Vertx vertx;
   private static MirrorBed bed;
   private long bytes;
@@ -31,7 +31,7 @@ class MirrorIT {
   @BeforeAll
   static void start() throws Exception {
     vertx = Vertx.vertx();
-    bed = new MirrorBed(vertx, folder);
+    bed = new MirrorBed(vertx, directory);
   }
 
   @AfterAll

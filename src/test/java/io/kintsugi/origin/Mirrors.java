@@ -1,16 +1,16 @@
 package io.kintsugi.origin;
 
-import io.kintsugi.contract.OriginMirrorContract;
-import io.kintsugi.contract.OriginMirrorContract.FileRefreshed;
-import io.kintsugi.contract.OriginMirrorContract.RefreshFile;
-import io.kintsugi.contract.OriginMirrorContract.RefreshLine;
-import io.kintsugi.contract.OriginMirrorContract.Replaced;
-import io.kintsugi.contract.OriginMirrorContract.Trust;
-import io.kintsugi.kernel.BlobSource;
-import io.kintsugi.kernel.Blobs;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
-import io.kintsugi.kernel.Json;
+import io.kintsugi.contract.origin.OriginFileSyncContract;
+import io.kintsugi.contract.origin.OriginFileSyncContract.FileRefreshed;
+import io.kintsugi.contract.origin.OriginFileSyncContract.RefreshFile;
+import io.kintsugi.contract.origin.OriginFileSyncContract.RefreshLine;
+import io.kintsugi.contract.origin.OriginFileSyncContract.Replaced;
+import io.kintsugi.contract.origin.OriginFileSyncContract.Trust;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.stream.ByteStreamSource;
+import io.kintsugi.core.stream.StreamTransport;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.parsetools.RecordParser;
@@ -65,31 +65,31 @@ final class Mirrors {
 
   /// Must run on the context of the house.
   Future<FileRefreshed> begin(String to, String from, String path, Trust trust) {
-    var source = house.world().blobs().await(Blobs.SHARD_WINDOW_BYTES);
+    var source = house.env().streams().await(StreamTransport.SHARD_WINDOW_BYTES);
     Promise<FileRefreshed> done = Promise.promise();
     RecordParser.newDelimited("\n", source)
         .exceptionHandler(done::tryFail)
         .endHandler(_ -> done.tryFail(new AssertionError("it ended without a result")))
         .handler(line -> take(source, line.toString(StandardCharsets.UTF_8), done));
     house
-        .world()
+        .env()
         .bus()
-        .ask(
-            OriginMirrorContract.REFRESH_FILE.at(to),
+        .request(
+            OriginFileSyncContract.REFRESH_FILE.at(to),
             new RefreshFile(
                 path, from, null, null, trust, replaced, bytesPerSecond, modified, source.ticket()))
         .onFailure(cause -> {
-          source.cancel(Failure.from(cause));
+          source.cancel(KintsugiException.from(cause));
           done.tryFail(cause);
         });
     return done.future();
   }
 
-  private void take(BlobSource source, String text, Promise<FileRefreshed> done) {
-    var line = Json.decode(text, RefreshLine.class);
+  private void take(ByteStreamSource source, String text, Promise<FileRefreshed> done) {
+    var line = JsonCodec.decode(text, RefreshLine.class);
     phases.add(line.phase());
     if (line.phase().equals(stopAt)) {
-      var reason = Failure.of(FailureCode.CANCELLED, "called off");
+      var reason = KintsugiException.of(FailureCode.CANCELLED, "called off");
       source.cancel(reason);
       done.tryFail(reason);
     } else if (line.result() != null) {

@@ -3,18 +3,18 @@ package io.kintsugi.origin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import io.kintsugi.contract.CatalogOriginContract.OriginRow;
-import io.kintsugi.contract.OriginCollectContract;
-import io.kintsugi.contract.OriginCollectContract.BrakeOrigin;
-import io.kintsugi.contract.OriginCollectContract.ListQuarantine;
-import io.kintsugi.contract.OriginCollectContract.NameTreated;
-import io.kintsugi.contract.OriginCollectContract.NamesTreated;
-import io.kintsugi.contract.OriginCollectContract.TreatNames;
-import io.kintsugi.contract.OriginContract.Depth;
-import io.kintsugi.driver.Fault;
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.origin.OriginContract.Depth;
+import io.kintsugi.contract.origin.OriginGcContract;
+import io.kintsugi.contract.origin.OriginGcContract.BrakeOrigin;
+import io.kintsugi.contract.origin.OriginGcContract.ListQuarantine;
+import io.kintsugi.contract.origin.OriginGcContract.NameTreated;
+import io.kintsugi.contract.origin.OriginGcContract.NamesTreated;
+import io.kintsugi.contract.origin.OriginGcContract.TreatNames;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.driver.DriverError;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.nio.file.Files;
@@ -33,29 +33,29 @@ class OriginClearingTest {
   private static final String ID = "disk-1";
   private static final ShardFiles SHARDS = ShardFiles.of(ShardFiles.writeId(1));
 
-  @TempDir Path folder;
+  @TempDir Path directory;
   private House house;
   private FaultyDriver driver;
   private String name = "";
 
   @BeforeEach
   void build(Vertx vertx) throws Exception {
-    house = new House(vertx, folder);
+    house = new House(vertx, directory);
     driver = new FaultyDriver(house.root(ID));
     house.origin(ID).start(_ -> driver);
     house.write(ID, SHARDS, 0);
     name = SHARDS.name(0).path();
   }
 
-  private NameTreated treat(Call<TreatNames, NamesTreated> call, boolean quarantined)
+  private NameTreated treat(RpcMethod<TreatNames, NamesTreated> call, boolean quarantined)
       throws Exception {
     return treat(call, name, quarantined);
   }
 
-  private NameTreated treat(Call<TreatNames, NamesTreated> call, String what, boolean quarantined)
-      throws Exception {
-    var question = new TreatNames(house.incarnation(ID), List.of(what), quarantined);
-    return house.ask(call.at(ID), question).names().getFirst();
+  private NameTreated treat(
+      RpcMethod<TreatNames, NamesTreated> call, String what, boolean quarantined) throws Exception {
+    var request = new TreatNames(house.incarnation(ID), List.of(what), quarantined);
+    return house.ask(call.at(ID), request).names().getFirst();
   }
 
   private Path file() {
@@ -67,17 +67,17 @@ class OriginClearingTest {
   }
 
   private List<String> quarantine() throws Exception {
-    var question = new ListQuarantine(house.incarnation(ID), null, 10);
-    return house.ask(OriginCollectContract.LIST_QUARANTINE.at(ID), question).names();
+    var request = new ListQuarantine(house.incarnation(ID), null, 10);
+    return house.ask(OriginGcContract.LIST_QUARANTINE.at(ID), request).names();
   }
 
   @Test
   void aRemovedShardIsGoneAndRemovingItAgainSaysSo() throws Exception {
     long size = Files.size(file());
-    assertThat(treat(OriginCollectContract.REMOVE_NAMES, false))
+    assertThat(treat(OriginGcContract.REMOVE_NAMES, false))
         .isEqualTo(new NameTreated(name, true, true, size, null));
     assertThat(file()).doesNotExist();
-    assertThat(treat(OriginCollectContract.REMOVE_NAMES, false))
+    assertThat(treat(OriginGcContract.REMOVE_NAMES, false))
         .isEqualTo(new NameTreated(name, true, false, 0, null));
   }
 
@@ -85,13 +85,13 @@ class OriginClearingTest {
   void aShardGoesToQuarantineAndBackAndEachStepCanBeAskedAgain() throws Exception {
     long size = Files.size(file());
     var done = new NameTreated(name, true, true, size, null);
-    assertThat(treat(OriginCollectContract.QUARANTINE_NAMES, true)).isEqualTo(done);
-    assertThat(treat(OriginCollectContract.QUARANTINE_NAMES, true)).isEqualTo(done);
+    assertThat(treat(OriginGcContract.QUARANTINE_NAMES, true)).isEqualTo(done);
+    assertThat(treat(OriginGcContract.QUARANTINE_NAMES, true)).isEqualTo(done);
     assertThat(file()).doesNotExist();
     assertThat(held()).hasSize(size);
     assertThat(quarantine()).containsExactly(name);
-    assertThat(treat(OriginCollectContract.RESTORE_NAMES, true)).isEqualTo(done);
-    assertThat(treat(OriginCollectContract.RESTORE_NAMES, true)).isEqualTo(done);
+    assertThat(treat(OriginGcContract.RESTORE_NAMES, true)).isEqualTo(done);
+    assertThat(treat(OriginGcContract.RESTORE_NAMES, true)).isEqualTo(done);
     assertThat(held()).doesNotExist();
     assertThat(house.read(ID, SHARDS, 0, 0, size)).isEqualTo(SHARDS.file(0));
     assertThat(house.verify(ID, SHARDS, 0, Depth.FORENSIC).detail()).isNull();
@@ -99,103 +99,103 @@ class OriginClearingTest {
 
   @Test
   void whatLiesInQuarantineIsRemovedFromThereAlone() throws Exception {
-    treat(OriginCollectContract.QUARANTINE_NAMES, true);
+    treat(OriginGcContract.QUARANTINE_NAMES, true);
     house.write(ID, SHARDS, 0);
-    assertThat(treat(OriginCollectContract.REMOVE_NAMES, true).found()).isTrue();
+    assertThat(treat(OriginGcContract.REMOVE_NAMES, true).found()).isTrue();
     assertThat(held()).doesNotExist();
     assertThat(file()).exists();
   }
 
   @Test
   void aFolderThatCannotBeFlushedLeavesItUnsaid() throws Exception {
-    driver.onFolderFlush = new Fault.Io("objects", "flush failed");
-    var treated = treat(OriginCollectContract.REMOVE_NAMES, false);
+    driver.onDirectoryFlush = new DriverError.Io("objects", "flush failed");
+    var treated = treat(OriginGcContract.REMOVE_NAMES, false);
     assertThat(treated.done()).isFalse();
-    driver.onFolderFlush = null;
+    driver.onDirectoryFlush = null;
     house.checkUntil(ID, "healthy");
-    assertThat(treat(OriginCollectContract.REMOVE_NAMES, false).done()).isTrue();
+    assertThat(treat(OriginGcContract.REMOVE_NAMES, false).done()).isTrue();
   }
 
   @Test
   void nothingIsSaidOfADiskThatIsNotOursAnyMore() throws Exception {
-    Files.move(house.root(ID), folder.resolve("elsewhere"));
+    Files.move(house.root(ID), directory.resolve("elsewhere"));
     Files.createDirectories(house.root(ID));
     assertThat(refusal(false).is(FailureCode.UNAVAILABLE)).isTrue();
-    assertThat(folder.resolve("elsewhere").resolve(name)).exists();
+    assertThat(directory.resolve("elsewhere").resolve(name)).exists();
   }
 
   @Test
   void nothingIsTakenFromAnotherIncarnation() {
-    var question = new TreatNames("0".repeat(16), List.of(name), false);
-    var refused =
-        catchThrowable(() -> house.ask(OriginCollectContract.REMOVE_NAMES.at(ID), question));
-    assertThat(Failure.from(refused).is(FailureCode.UNAVAILABLE)).isTrue();
+    var request = new TreatNames("0".repeat(16), List.of(name), false);
+    var refused = catchThrowable(() -> house.ask(OriginGcContract.REMOVE_NAMES.at(ID), request));
+    assertThat(KintsugiException.from(refused).is(FailureCode.UNAVAILABLE)).isTrue();
     assertThat(file()).exists();
   }
 
   @Test
   void aBrakedOriginIsNeitherWrittenNorCleared() throws Exception {
-    var state = house.ask(OriginCollectContract.BRAKE_ORIGIN.at(ID), new BrakeOrigin("rot"));
+    var state = house.ask(OriginGcContract.BRAKE_ORIGIN.at(ID), new BrakeOrigin("rot"));
     assertThat(state.braked()).isEqualTo("rot");
     assertThat(state.writable()).isFalse();
     assertThat(state.health()).isEqualTo("degraded");
     assertThat(state.reason()).contains("rot");
     assertThat(refusal(false).text()).contains("braked");
-    assertThat(Failure.from(catchThrowable(() -> house.write(ID, SHARDS, 1))).text())
+    assertThat(KintsugiException.from(catchThrowable(() -> house.write(ID, SHARDS, 1))).text())
         .contains("braked");
     assertThat(house.read(ID, SHARDS, 0, 0, 10)).hasSize(10);
-    house.ask(OriginCollectContract.BRAKE_ORIGIN.at(ID), new BrakeOrigin(null));
+    house.ask(OriginGcContract.BRAKE_ORIGIN.at(ID), new BrakeOrigin(null));
     house.write(ID, SHARDS, 1);
-    assertThat(treat(OriginCollectContract.REMOVE_NAMES, false).done()).isTrue();
+    assertThat(treat(OriginGcContract.REMOVE_NAMES, false).done()).isTrue();
   }
 
   @Test
   void onlyNamesOfOursAndNoPackThatIsBeingWrittenAreCleared() throws Exception {
     var pack = house.packed(ID, SHARDS, 1).pack();
     for (var other : List.of("kintsugi-origin.json", "objects/../x", "quarantine/x")) {
-      var question = new TreatNames(house.incarnation(ID), List.of(other), true);
+      var request = new TreatNames(house.incarnation(ID), List.of(other), true);
       var refused =
-          catchThrowable(() -> house.ask(OriginCollectContract.QUARANTINE_NAMES.at(ID), question));
-      assertThat(Failure.from(refused).is(FailureCode.INVALID_REQUEST)).as(other).isTrue();
+          catchThrowable(() -> house.ask(OriginGcContract.QUARANTINE_NAMES.at(ID), request));
+      assertThat(KintsugiException.from(refused).is(FailureCode.INVALID_REQUEST))
+          .as(other)
+          .isTrue();
     }
     // It keeps nobody else from being treated.
-    var question = new TreatNames(house.incarnation(ID), List.of(pack, name), true);
-    var names = house.ask(OriginCollectContract.QUARANTINE_NAMES.at(ID), question).names();
+    var request = new TreatNames(house.incarnation(ID), List.of(pack, name), true);
+    var names = house.ask(OriginGcContract.QUARANTINE_NAMES.at(ID), request).names();
     assertThat(names).extracting(NameTreated::done).containsExactly(false, true);
     assertThat(names.getFirst().failure()).isEqualTo("it is being written");
     assertThat(house.root(ID).resolve(pack)).exists();
     var removal = new TreatNames(house.incarnation(ID), List.of(pack), true);
-    var refused =
-        catchThrowable(() -> house.ask(OriginCollectContract.REMOVE_NAMES.at(ID), removal));
-    assertThat(Failure.from(refused).is(FailureCode.INVALID_REQUEST)).isTrue();
+    var refused = catchThrowable(() -> house.ask(OriginGcContract.REMOVE_NAMES.at(ID), removal));
+    assertThat(KintsugiException.from(refused).is(FailureCode.INVALID_REQUEST)).isTrue();
   }
 
-  private Failure refusal(boolean quarantined) {
-    return Failure.from(
-        catchThrowable(() -> treat(OriginCollectContract.REMOVE_NAMES, quarantined)));
+  private KintsugiException refusal(boolean quarantined) {
+    return KintsugiException.from(
+        catchThrowable(() -> treat(OriginGcContract.REMOVE_NAMES, quarantined)));
   }
 
   @Test
   void aNameInBothPlacesIsTreatedLikeAnyOther() throws Exception {
     long size = Files.size(file());
     var done = new NameTreated(name, true, true, size, null);
-    treat(OriginCollectContract.QUARANTINE_NAMES, true);
+    treat(OriginGcContract.QUARANTINE_NAMES, true);
     house.write(ID, SHARDS, 0);
-    assertThat(treat(OriginCollectContract.RESTORE_NAMES, true)).isEqualTo(done);
+    assertThat(treat(OriginGcContract.RESTORE_NAMES, true)).isEqualTo(done);
     assertThat(held()).doesNotExist();
     assertThat(file()).hasSize(size);
-    treat(OriginCollectContract.QUARANTINE_NAMES, true);
+    treat(OriginGcContract.QUARANTINE_NAMES, true);
     house.write(ID, SHARDS, 0);
-    assertThat(treat(OriginCollectContract.QUARANTINE_NAMES, true)).isEqualTo(done);
+    assertThat(treat(OriginGcContract.QUARANTINE_NAMES, true)).isEqualTo(done);
     assertThat(file()).doesNotExist();
     assertThat(held()).hasSize(size);
   }
 
   @Test
   void theLongerOfTwoIsNotRemovedForTheShorter() throws Exception {
-    treat(OriginCollectContract.QUARANTINE_NAMES, true);
+    treat(OriginGcContract.QUARANTINE_NAMES, true);
     Files.write(file(), new byte[10]);
-    assertThat(treat(OriginCollectContract.RESTORE_NAMES, true).done()).isTrue();
+    assertThat(treat(OriginGcContract.RESTORE_NAMES, true).done()).isTrue();
     assertThat(held()).hasSize(SHARDS.file(0).length);
     assertThat(file()).hasSize(10);
   }
@@ -203,7 +203,7 @@ class OriginClearingTest {
   @Test
   void aBrakeThatTheCatalogKeepsHoldsFromTheFirstMoment() throws Exception {
     var own = Vertx.vertx();
-    var other = new House(own, Files.createDirectory(folder.resolve("other")));
+    var other = new House(own, Files.createDirectory(directory.resolve("other")));
     var deployment = other.origin("disk-9").start();
     other.write("disk-9", SHARDS, 0);
     other.stop(deployment);
@@ -222,9 +222,10 @@ class OriginClearingTest {
     other.start();
     assertThat(other.state("disk-9").braked()).isEqualTo("rot");
     assertThat(other.state("disk-9").writable()).isFalse();
-    assertThat(Failure.from(catchThrowable(() -> other.write("disk-9", SHARDS, 1))).text())
+    assertThat(
+            KintsugiException.from(catchThrowable(() -> other.write("disk-9", SHARDS, 1))).text())
         .contains("braked");
-    other.ask(OriginCollectContract.BRAKE_ORIGIN.at("disk-9"), new BrakeOrigin(null));
+    other.ask(OriginGcContract.BRAKE_ORIGIN.at("disk-9"), new BrakeOrigin(null));
     assertThat(other.check("disk-9").braked()).as("said later").isNull();
     own.close().await();
   }

@@ -3,21 +3,21 @@ package io.kintsugi.origin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import io.kintsugi.contract.Evidence;
-import io.kintsugi.contract.OriginCollectContract;
-import io.kintsugi.contract.OriginCollectContract.BrakeOrigin;
-import io.kintsugi.contract.OriginCollectContract.CopyRecords;
-import io.kintsugi.contract.OriginCollectContract.RecordCopied;
-import io.kintsugi.contract.OriginCollectContract.RecordCopy;
-import io.kintsugi.contract.OriginContract.Depth;
-import io.kintsugi.contract.OriginContract.ShardRecord;
-import io.kintsugi.contract.Packed;
-import io.kintsugi.format.Geometry;
-import io.kintsugi.format.Marker;
-import io.kintsugi.format.Names.ShardName;
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.OriginContract.Depth;
+import io.kintsugi.contract.origin.OriginContract.ShardRecord;
+import io.kintsugi.contract.origin.OriginGcContract;
+import io.kintsugi.contract.origin.OriginGcContract.BrakeOrigin;
+import io.kintsugi.contract.origin.OriginGcContract.CopyRecords;
+import io.kintsugi.contract.origin.OriginGcContract.RecordCopied;
+import io.kintsugi.contract.origin.OriginGcContract.RecordCopy;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.format.ErasureGeometry;
+import io.kintsugi.format.OriginMarker;
+import io.kintsugi.format.StoragePaths.ShardName;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.io.IOException;
@@ -43,18 +43,18 @@ class OriginCopyingTest {
 
   static {
     for (int i = 0; i < COUNT; i++) {
-      SHARDS.add(ShardFiles.of(ShardFiles.writeId(i), new Geometry(1, 1), 1 + 317L * i));
+      SHARDS.add(ShardFiles.of(ShardFiles.writeId(i), new ErasureGeometry(1, 1), 1 + 317L * i));
     }
   }
 
-  @TempDir Path folder;
+  @TempDir Path directory;
   private House house;
   private FaultyDriver driver;
-  private final List<Packed> places = new ArrayList<>();
+  private final List<PackLocation> places = new ArrayList<>();
 
   @BeforeEach
   void build(Vertx vertx) throws Exception {
-    house = new House(vertx, folder);
+    house = new House(vertx, directory);
     var first = house.origin(ID).start();
     var records = SHARDS.stream().map(shards -> shards.record(0)).toArray(ShardRecord[]::new);
     for (var written : house.records(ID, records)) {
@@ -87,7 +87,7 @@ class OriginCopyingTest {
   }
 
   private List<RecordCopied> copy() throws Exception {
-    var copied = house.ask(OriginCollectContract.COPY_RECORDS.at(ID), question(old()));
+    var copied = house.ask(OriginGcContract.COPY_RECORDS.at(ID), question(old()));
     assertThat(copied.markerVerified()).isTrue();
     return copied.records();
   }
@@ -102,7 +102,7 @@ class OriginCopyingTest {
     Files.write(file, all);
   }
 
-  private static byte[] bytes(Path file, Packed place) throws Exception {
+  private static byte[] bytes(Path file, PackLocation place) throws Exception {
     var all = Files.readAllBytes(file);
     return java.util.Arrays.copyOfRange(
         all, (int) place.offset(), (int) (place.offset() + place.sizeBytes()));
@@ -117,7 +117,7 @@ class OriginCopyingTest {
       assertThat(to.pack()).isNotEqualTo(old());
       assertThat(bytes(house.root(ID).resolve(to.pack()), to)).isEqualTo(SHARDS.get(i).packed(0));
       assertThat(house.verify(ID, SHARDS.get(i), 0, to, Depth.FORENSIC).evidence())
-          .isEqualTo(Evidence.HEALTHY);
+          .isEqualTo(ShardStatus.HEALTHY);
     }
     assertThat(Files.readAllBytes(house.root(ID).resolve(old()))).isEqualTo(before);
   }
@@ -127,12 +127,12 @@ class OriginCopyingTest {
     driver.afterPackFlush =
         () -> {
           try {
-            Files.delete(house.root(ID).resolve(Marker.FILE_NAME));
+            Files.delete(house.root(ID).resolve(OriginMarker.FILE_NAME));
           } catch (IOException e) {
             throw new UncheckedIOException(e);
           }
         };
-    var copied = house.ask(OriginCollectContract.COPY_RECORDS.at(ID), question(old()));
+    var copied = house.ask(OriginGcContract.COPY_RECORDS.at(ID), question(old()));
     assertThat(copied.markerVerified()).isFalse();
   }
 
@@ -145,7 +145,7 @@ class OriginCopyingTest {
       change((int) place.offset() + at, (byte) (sound[at] ^ 4));
       var copied = copy();
       assertThat(copied.get(VICTIM).packed()).as("offset " + at).isNull();
-      assertThat(copied.get(VICTIM).evidence()).isEqualTo(Evidence.CORRUPT);
+      assertThat(copied.get(VICTIM).evidence()).isEqualTo(ShardStatus.CORRUPT);
       assertThat(copied).filteredOn(record -> record.packed() != null).hasSize(COUNT - 1);
       change((int) place.offset() + at, sound[at]);
     }
@@ -172,32 +172,32 @@ class OriginCopyingTest {
 
   @Test
   void anothersShardAndACutEndAreNotCopied() throws Exception {
-    var other = ShardFiles.of(ShardFiles.writeId(99), new Geometry(1, 1), 1 + 317L * VICTIM);
+    var other = ShardFiles.of(ShardFiles.writeId(99), new ErasureGeometry(1, 1), 1 + 317L * VICTIM);
     change((int) places.get(VICTIM).offset(), other.packed(0));
-    assertThat(copy().get(VICTIM).evidence()).isEqualTo(Evidence.STALE);
+    assertThat(copy().get(VICTIM).evidence()).isEqualTo(ShardStatus.STALE);
     var file = house.root(ID).resolve(old());
     var last = places.getLast();
     var all = Files.readAllBytes(file);
     Files.write(file, java.util.Arrays.copyOf(all, (int) last.offset() + 50));
     assertThat(copy().getLast().packed()).isNull();
-    assertThat(copy().getLast().evidence()).isEqualTo(Evidence.CORRUPT);
+    assertThat(copy().getLast().evidence()).isEqualTo(ShardStatus.CORRUPT);
     Files.delete(file);
-    assertThat(copy()).extracting(RecordCopied::evidence).containsOnly(Evidence.MISSING);
+    assertThat(copy()).extracting(RecordCopied::evidence).containsOnly(ShardStatus.MISSING);
   }
 
   @Test
   void aPackThatIsBeingWrittenIsNotCopied() throws Exception {
     var open = Objects.requireNonNull(copy().getFirst().packed()).pack();
     var refused =
-        catchThrowable(() -> house.ask(OriginCollectContract.COPY_RECORDS.at(ID), question(open)));
-    assertThat(Failure.from(refused).is(FailureCode.INVALID_REQUEST)).isTrue();
+        catchThrowable(() -> house.ask(OriginGcContract.COPY_RECORDS.at(ID), question(open)));
+    assertThat(KintsugiException.from(refused).is(FailureCode.INVALID_REQUEST)).isTrue();
   }
 
   @Test
   void nothingIsCopiedOnABrakedOrigin() throws Exception {
-    house.ask(OriginCollectContract.BRAKE_ORIGIN.at(ID), new BrakeOrigin("rot"));
+    house.ask(OriginGcContract.BRAKE_ORIGIN.at(ID), new BrakeOrigin("rot"));
     var refused = catchThrowable(this::copy);
-    assertThat(Failure.from(refused).text()).contains("braked");
+    assertThat(KintsugiException.from(refused).text()).contains("braked");
     assertThat(house.packs(ID)).hasSize(1);
   }
 }

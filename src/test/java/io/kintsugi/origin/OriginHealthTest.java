@@ -1,30 +1,30 @@
 package io.kintsugi.origin;
 
-import static io.kintsugi.kernel.FailureCode.INVALID_REQUEST;
-import static io.kintsugi.kernel.FailureCode.NOT_FOUND;
-import static io.kintsugi.kernel.FailureCode.UNAVAILABLE;
+import static io.kintsugi.core.FailureCode.INVALID_REQUEST;
+import static io.kintsugi.core.FailureCode.NOT_FOUND;
+import static io.kintsugi.core.FailureCode.UNAVAILABLE;
 import static io.kintsugi.origin.OriginVerticleTest.assertFails;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.contract.CatalogRegistryContract.ForcedWord;
-import io.kintsugi.contract.OriginContract;
-import io.kintsugi.contract.OriginContract.ListLeaves;
-import io.kintsugi.contract.OriginContract.OriginState;
-import io.kintsugi.contract.OriginContract.ReadShard;
-import io.kintsugi.contract.OriginHealthContract;
-import io.kintsugi.contract.OriginHealthContract.AllOriginsUnhealthy;
-import io.kintsugi.contract.OriginHealthContract.Breaker;
-import io.kintsugi.contract.OriginHealthContract.ForceHealth;
-import io.kintsugi.contract.OriginHealthContract.GetOriginHealth;
-import io.kintsugi.contract.OriginHealthContract.OriginHealth;
-import io.kintsugi.contract.OriginHealthContract.Transition;
-import io.kintsugi.contract.RegistryContract;
-import io.kintsugi.contract.RegistryContract.ChangeOrigin;
-import io.kintsugi.contract.RegistryContract.OriginChange;
-import io.kintsugi.driver.Fault;
-import io.kintsugi.format.Geometry;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.ForcedWord;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ListLeaves;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.ReadShard;
+import io.kintsugi.contract.origin.OriginHealthContract;
+import io.kintsugi.contract.origin.OriginHealthContract.AllOriginsUnhealthy;
+import io.kintsugi.contract.origin.OriginHealthContract.Breaker;
+import io.kintsugi.contract.origin.OriginHealthContract.ForceHealth;
+import io.kintsugi.contract.origin.OriginHealthContract.GetOriginHealth;
+import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
+import io.kintsugi.contract.origin.OriginHealthContract.Transition;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.ChangeOrigin;
+import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
+import io.kintsugi.driver.DriverError;
+import io.kintsugi.format.ErasureGeometry;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
 import io.vertx.junit5.VertxExtension;
@@ -49,13 +49,13 @@ import org.junit.jupiter.api.io.TempDir;
 class OriginHealthTest {
   private static final ShardFiles SHARDS = ShardFiles.of(ShardFiles.writeId(1));
 
-  @TempDir Path folder;
+  @TempDir Path directory;
   private House house;
   private final Map<String, FaultyDriver> drivers = new ConcurrentHashMap<>();
 
   @BeforeEach
   void build(Vertx vertx) throws Exception {
-    house = new House(vertx, folder);
+    house = new House(vertx, directory);
   }
 
   private FaultyDriver driver(String id) {
@@ -121,7 +121,7 @@ class OriginHealthTest {
     assertThat(health("disk-1").measured()).isEqualTo("healthy");
     assertThat(force("disk-1", null, null).health()).isEqualTo("healthy");
 
-    driver("disk-1").onRead = new Fault.Io("x", "Input/output error");
+    driver("disk-1").onRead = new DriverError.Io("x", "Input/output error");
     assertThat(house.check("disk-1").health()).isEqualTo("unhealthy");
     assertThat(force("disk-1", "healthy", until).forcedUntil()).isEqualTo(until);
     assertThat(house.state("disk-1").health()).isEqualTo("healthy");
@@ -166,7 +166,7 @@ class OriginHealthTest {
     start();
     for (var id : List.of("disk-1", "disk-2")) {
       assertThat(events).isEmpty();
-      driver(id).onRead = new Fault.Io("x", "Input/output error");
+      driver(id).onRead = new DriverError.Io("x", "Input/output error");
       house.check(id);
     }
     house.check("disk-2");
@@ -220,7 +220,7 @@ class OriginHealthTest {
   private void enable(boolean enabled) throws Exception {
     var change =
         new OriginChange(null, null, null, enabled, null, null, null, null, null, null, null, null);
-    house.ask(RegistryContract.CHANGE_ORIGIN, new ChangeOrigin("disk-1", change));
+    house.ask(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin("disk-1", change));
   }
 
   @Test
@@ -230,7 +230,7 @@ class OriginHealthTest {
     start();
     house.write("disk-1", SHARDS, 0);
     var driver = driver("disk-1");
-    driver.onRead = new Fault.Io("x", "Input/output error");
+    driver.onRead = new DriverError.Io("x", "Input/output error");
     for (int i = 0; i < 5; i++) {
       assertFails(UNAVAILABLE, () -> house.read("disk-1", SHARDS, 0, 0, 10));
     }
@@ -287,7 +287,8 @@ class OriginHealthTest {
     start();
     driver("disk-1").flushDelayMillis = 5;
     for (int i = 0; i < 12; i++) {
-      house.write("disk-1", ShardFiles.of(ShardFiles.writeId(i), new Geometry(2, 1), 1000), 0);
+      house.write(
+          "disk-1", ShardFiles.of(ShardFiles.writeId(i), new ErasureGeometry(2, 1), 1000), 0);
     }
     assertThat(breaker(health("disk-1"), "write").state()).isEqualTo("open");
     assertThat(house.state("disk-1").health()).isEqualTo("degraded");
@@ -323,7 +324,7 @@ class OriginHealthTest {
     house.write("disk-1", SHARDS, 0);
     var driver = driver("disk-1");
     int before = driver.lists.get();
-    driver.onList.add(new Fault.Io("x", "Input/output error"));
+    driver.onList.add(new DriverError.Io("x", "Input/output error"));
     assertThat(leaves().leaves()).hasSize(1);
     assertThat(driver.lists.get() - before).isEqualTo(2);
   }

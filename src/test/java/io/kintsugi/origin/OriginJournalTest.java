@@ -1,25 +1,25 @@
 package io.kintsugi.origin;
 
-import static io.kintsugi.contract.OriginJournalContract.APPEND_JOURNAL;
-import static io.kintsugi.contract.OriginJournalContract.LIST_JOURNAL;
-import static io.kintsugi.contract.OriginJournalContract.READ_JOURNAL;
-import static io.kintsugi.contract.OriginJournalContract.REMOVE_JOURNAL;
+import static io.kintsugi.contract.origin.OriginJournalContract.APPEND_JOURNAL;
+import static io.kintsugi.contract.origin.OriginJournalContract.LIST_JOURNAL;
+import static io.kintsugi.contract.origin.OriginJournalContract.READ_JOURNAL;
+import static io.kintsugi.contract.origin.OriginJournalContract.REMOVE_JOURNAL;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kintsugi.contract.OriginJournalContract.AppendJournal;
-import io.kintsugi.contract.OriginJournalContract.JournalAppended;
-import io.kintsugi.contract.OriginJournalContract.JournalFile;
-import io.kintsugi.contract.OriginJournalContract.ListJournal;
-import io.kintsugi.contract.OriginJournalContract.ReadJournal;
-import io.kintsugi.contract.OriginJournalContract.RemoveJournal;
-import io.kintsugi.driver.Fault;
-import io.kintsugi.format.JournalName;
-import io.kintsugi.format.Marker;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
-import io.kintsugi.kernel.Payload;
+import io.kintsugi.contract.origin.OriginJournalContract.AppendJournal;
+import io.kintsugi.contract.origin.OriginJournalContract.JournalAppended;
+import io.kintsugi.contract.origin.OriginJournalContract.JournalFile;
+import io.kintsugi.contract.origin.OriginJournalContract.ListJournal;
+import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
+import io.kintsugi.contract.origin.OriginJournalContract.RemoveJournal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.InlineBytes;
+import io.kintsugi.driver.DriverError;
+import io.kintsugi.format.JournalFileName;
+import io.kintsugi.format.OriginMarker;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.nio.file.Files;
@@ -36,17 +36,17 @@ import org.junit.jupiter.api.io.TempDir;
 @ExtendWith(VertxExtension.class)
 class OriginJournalTest {
   private static final String DISK = "disk-1";
-  private static final String FIRST = new JournalName(1, 1, false).fileName();
-  private static final String SECOND = new JournalName(1, 2, false).fileName();
+  private static final String FIRST = new JournalFileName(1, 1, false).fileName();
+  private static final String SECOND = new JournalFileName(1, 2, false).fileName();
 
-  @TempDir Path folder;
+  @TempDir Path directory;
   private House house;
   private FaultyDriver driver;
   private String deployment;
 
   @BeforeEach
   void build(Vertx vertx) throws Exception {
-    house = new House(vertx, folder);
+    house = new House(vertx, directory);
     driver = new FaultyDriver(house.root(DISK));
     deployment = house.origin(DISK).start(_ -> driver);
   }
@@ -56,21 +56,21 @@ class OriginJournalTest {
   }
 
   private long append(String name, String incarnation, long offset, String text) throws Exception {
-    var bytes = Payload.of(text.getBytes(UTF_8));
-    var question = new AppendJournal(name, incarnation, offset, bytes, false);
-    return house.ask(APPEND_JOURNAL.at(DISK), question).sizeBytes();
+    var bytes = InlineBytes.of(text.getBytes(UTF_8));
+    var request = new AppendJournal(name, incarnation, offset, bytes, false);
+    return house.ask(APPEND_JOURNAL.at(DISK), request).sizeBytes();
   }
 
   /// What was written; behind it there is room for more.
   private String text(String name) throws Exception {
-    var bytes = Files.readString(house.root(DISK).resolve(JournalName.FOLDER).resolve(name));
+    var bytes = Files.readString(house.root(DISK).resolve(JournalFileName.DIRECTORY).resolve(name));
     return bytes.replaceAll("\\x00+$", "");
   }
 
   private static void refused(FailureCode code, ThrowingCallable work) {
     assertThatThrownBy(work)
         .isInstanceOfSatisfying(
-            Failure.class, failure -> assertThat(failure.code()).isEqualTo(code));
+            KintsugiException.class, failure -> assertThat(failure.code()).isEqualTo(code));
   }
 
   @Test
@@ -94,20 +94,20 @@ class OriginJournalTest {
   @Test
   @DisplayName("G1: a record survives a loss of power with the name of its file")
   void aRecordIsToldOnceItAndItsNameAreFlushed() throws Exception {
-    int folders = driver.folderFlushes.get();
+    int directories = driver.directoryFlushes.get();
     append(FIRST, 0, "one");
     assertThat(driver.flushes).hasValue(1);
-    assertThat(driver.folderFlushes.get() - folders).isEqualTo(2);
+    assertThat(driver.directoryFlushes.get() - directories).isEqualTo(2);
     append(FIRST, 3, "two");
     assertThat(driver.flushes).hasValue(2);
-    driver.onFolderFlush = new Fault.Io(JournalName.FOLDER, "lost");
+    driver.onDirectoryFlush = new DriverError.Io(JournalFileName.DIRECTORY, "lost");
     refused(FailureCode.UNAVAILABLE, () -> append(SECOND, 0, "three"));
   }
 
   /// Who deletes on a full disk is to be answered: that is how there comes to be room.
   @Test
   void roomForRecordsIsMadeBeforeItIsNeeded() throws Exception {
-    var file = house.root(DISK).resolve(JournalName.FOLDER).resolve(FIRST);
+    var file = house.root(DISK).resolve(JournalFileName.DIRECTORY).resolve(FIRST);
     long end = append(FIRST, 0, "one");
     long made = Files.size(file);
     assertThat(made).isEqualTo(end + 256 * 1024);
@@ -136,7 +136,7 @@ class OriginJournalTest {
     refused(FailureCode.CONFLICT, () -> append(FIRST, 3, "two"));
     append(SECOND, 0, "two");
 
-    var snapshot = new JournalName(1, 3, true).fileName();
+    var snapshot = new JournalFileName(1, 3, true).fileName();
     int flushes = driver.fileFlushes.get();
     assertThat(ask(snapshot, 0, "piece ", false).ended()).isNull();
     assertThat(ask(snapshot, 6, "piece ", false).ended()).isNull();
@@ -150,9 +150,9 @@ class OriginJournalTest {
 
   private JournalAppended ask(String name, long offset, String text, boolean last)
       throws Exception {
-    var bytes = Payload.of(text.getBytes(UTF_8));
-    var question = new AppendJournal(name, house.incarnation(DISK), offset, bytes, last);
-    return house.ask(APPEND_JOURNAL.at(DISK), question);
+    var bytes = InlineBytes.of(text.getBytes(UTF_8));
+    var request = new AppendJournal(name, house.incarnation(DISK), offset, bytes, last);
+    return house.ask(APPEND_JOURNAL.at(DISK), request);
   }
 
   @Test
@@ -161,14 +161,14 @@ class OriginJournalTest {
     house.stop(deployment);
     house.start(_ -> driver);
     refused(FailureCode.CONFLICT, () -> append(FIRST, 6, "after"));
-    assertThatThrownBy(() -> append(FIRST, 0, "after")).isInstanceOf(Failure.class);
+    assertThatThrownBy(() -> append(FIRST, 0, "after")).isInstanceOf(KintsugiException.class);
     assertThat(text(FIRST)).isEqualTo("before");
   }
 
   @Test
   void aFailedWriteIsToldAndItsFileTakesNoMore() throws Exception {
     append(FIRST, 0, "one");
-    driver.onWrite = new Fault.Full(FIRST);
+    driver.onWrite = new DriverError.Full(FIRST);
     refused(FailureCode.STORAGE_ERROR, () -> append(FIRST, 3, "two"));
     driver.onWrite = null;
     refused(FailureCode.CONFLICT, () -> append(FIRST, 3, "two"));
@@ -180,7 +180,7 @@ class OriginJournalTest {
   void onlyThisLifeOfTheOriginIsWritten() throws Exception {
     refused(FailureCode.UNAVAILABLE, () -> append(FIRST, "0".repeat(16), 0, "x"));
     refused(FailureCode.INVALID_REQUEST, () -> append("../escape", 0, "x"));
-    assertThat(house.root(DISK).resolve(JournalName.FOLDER).resolve(FIRST)).doesNotExist();
+    assertThat(house.root(DISK).resolve(JournalFileName.DIRECTORY).resolve(FIRST)).doesNotExist();
   }
 
   @Test
@@ -192,7 +192,7 @@ class OriginJournalTest {
     house.ask(
         REMOVE_JOURNAL.at(DISK),
         new RemoveJournal(house.incarnation(DISK), List.of(FIRST, SECOND), "test"));
-    assertThat(house.root(DISK).resolve(JournalName.FOLDER).resolve(FIRST)).doesNotExist();
+    assertThat(house.root(DISK).resolve(JournalFileName.DIRECTORY).resolve(FIRST)).doesNotExist();
     assertThat(text(SECOND)).isEqualTo("new");
   }
 
@@ -204,7 +204,7 @@ class OriginJournalTest {
     house.ask(
         REMOVE_JOURNAL.at(DISK),
         new RemoveJournal(house.incarnation(DISK), List.of(FIRST, SECOND), "test"));
-    assertThat(house.root(DISK).resolve(JournalName.FOLDER).resolve(FIRST)).doesNotExist();
+    assertThat(house.root(DISK).resolve(JournalFileName.DIRECTORY).resolve(FIRST)).doesNotExist();
     assertThat(text(SECOND)).isEqualTo("new");
   }
 
@@ -213,8 +213,8 @@ class OriginJournalTest {
   void aRecordIsNotAcknowledgedIfAnotherDiskTookThePlaceOfItsOwn() throws Exception {
     append(FIRST, 0, "one");
     var life = house.incarnation(DISK);
-    Files.move(house.root(DISK), folder.resolve("elsewhere"));
-    Files.createDirectories(house.root(DISK).resolve(JournalName.FOLDER));
+    Files.move(house.root(DISK), directory.resolve("elsewhere"));
+    Files.createDirectories(house.root(DISK).resolve(JournalFileName.DIRECTORY));
     refused(FailureCode.UNAVAILABLE, () -> append(FIRST, life, 3, "two"));
   }
 
@@ -223,8 +223,9 @@ class OriginJournalTest {
   void aFileIsLeftWhenACopyOfItsDiskTookItsPlace() throws Exception {
     append(FIRST, 0, "one");
     var root = house.root(DISK);
-    var old = Files.move(root, folder.resolve("elsewhere"));
-    for (var name : new String[] {"", Marker.FILE_NAME, "objects", "journal", "journal/" + FIRST}) {
+    var old = Files.move(root, directory.resolve("elsewhere"));
+    for (var name :
+        new String[] {"", OriginMarker.FILE_NAME, "objects", "journal", "journal/" + FIRST}) {
       Files.copy(old.resolve(name), root.resolve(name));
     }
     assertThat(house.check(DISK).marker()).isEqualTo("ours");
@@ -236,8 +237,8 @@ class OriginJournalTest {
   @Test
   void aRecordIsNotAcknowledgedIfItsFileIsGone() throws Exception {
     append(FIRST, 0, "one");
-    Files.delete(house.root(DISK).resolve(JournalName.FOLDER).resolve(FIRST));
-    assertThatThrownBy(() -> append(FIRST, 3, "two")).isInstanceOf(Failure.class);
+    Files.delete(house.root(DISK).resolve(JournalFileName.DIRECTORY).resolve(FIRST));
+    assertThatThrownBy(() -> append(FIRST, 3, "two")).isInstanceOf(KintsugiException.class);
     assertThat(append(SECOND, 0, "two")).isEqualTo(3);
   }
 

@@ -2,17 +2,17 @@ package io.kintsugi.origin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.FilesContract;
-import io.kintsugi.contract.FilesContract.FileStamp;
-import io.kintsugi.contract.FilesContract.FindFile;
-import io.kintsugi.contract.FilesContract.ListFiles;
-import io.kintsugi.contract.FilesContract.ListedFile;
-import io.kintsugi.contract.OriginMirrorContract.Replaced;
-import io.kintsugi.contract.OriginMirrorContract.Trust;
-import io.kintsugi.driver.Driver;
+import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
+import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
+import io.kintsugi.contract.origin.OriginFileReadContract.ListedFile;
+import io.kintsugi.contract.origin.OriginFileSyncContract.Replaced;
+import io.kintsugi.contract.origin.OriginFileSyncContract.Trust;
+import io.kintsugi.core.FailureCode;
 import io.kintsugi.driver.DriverException;
-import io.kintsugi.driver.LocalDriver;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.driver.StorageDriver;
+import io.kintsugi.driver.local.LocalDriver;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.io.IOException;
@@ -39,13 +39,13 @@ class OriginMirrorGuardsTest {
   private static final int BYTES = 4 << 20;
   private static final String NAME = "films/one";
 
-  @TempDir Path folder;
+  @TempDir Path directory;
   private House house;
   private Mirrors mirrors;
 
   @BeforeEach
   void build(Vertx vertx) throws Exception {
-    house = new House(vertx, folder).origin("disk-1");
+    house = new House(vertx, directory).origin("disk-1");
     mirrors = new Mirrors(house);
   }
 
@@ -53,7 +53,7 @@ class OriginMirrorGuardsTest {
     start(LocalDriver::new);
   }
 
-  private void start(Function<Path, Driver> drivers) throws Exception {
+  private void start(Function<Path, StorageDriver> drivers) throws Exception {
     house.start(drivers);
     for (var id : new String[] {"right", "old"}) {
       house.createFiles(id);
@@ -70,7 +70,7 @@ class OriginMirrorGuardsTest {
   }
 
   private FileStamp stamp(String id) throws Exception {
-    return house.ask(FilesContract.FIND_FILE.at(id), new FindFile(NAME)).stamp();
+    return house.ask(OriginFileReadContract.FIND_FILE.at(id), new FindFile(NAME)).stamp();
   }
 
   @Test
@@ -122,21 +122,25 @@ class OriginMirrorGuardsTest {
       assertThat(Files.readAllBytes(kept)).isEqualTo(rotten);
       assertThat(told.stamp()).isEqualTo(stamp("old"));
     }
-    var page = house.ask(FilesContract.LIST_FILES.at("old"), new ListFiles("", "", 100, true));
+    var page =
+        house.ask(OriginFileReadContract.LIST_FILES.at("old"), new ListFiles("", "", 100, true));
     assertThat(page.files()).extracting(ListedFile::path).containsExactly(NAME);
     assertThat(page.next()).isNull();
-    var flat = house.ask(FilesContract.LIST_FILES.at("old"), new ListFiles("", "", 100, false));
+    var flat =
+        house.ask(OriginFileReadContract.LIST_FILES.at("old"), new ListFiles("", "", 100, false));
     assertThat(flat.files()).extracting(ListedFile::path).containsExactly("films/");
-    for (var folder : new String[] {".kintsugi-recipes", ".kintsugi-quarantine"}) {
-      try (var names = Files.list(house.root("old").resolve(folder))) {
-        var name = folder + "/" + names.findFirst().orElseThrow().getFileName();
+    for (var directory : new String[] {".kintsugi-recipes", ".kintsugi-quarantine"}) {
+      try (var names = Files.list(house.root("old").resolve(directory))) {
+        var name = directory + "/" + names.findFirst().orElseThrow().getFileName();
         OriginMirrorTest.assertFails(
             FailureCode.NOT_FOUND,
-            () -> house.ask(FilesContract.FIND_FILE.at("old"), new FindFile(name)));
+            () -> house.ask(OriginFileReadContract.FIND_FILE.at("old"), new FindFile(name)));
       }
       assertThat(
               house
-                  .ask(FilesContract.LIST_FILES.at("old"), new ListFiles(folder, "", 9, true))
+                  .ask(
+                      OriginFileReadContract.LIST_FILES.at("old"),
+                      new ListFiles(directory, "", 9, true))
                   .files())
           .isEmpty();
     }
@@ -176,9 +180,9 @@ class OriginMirrorGuardsTest {
     start(path ->
         new ForwardingDriver(new LocalDriver(path)) {
           @Override
-          public void flushFolder(String folder) throws DriverException {
-            super.flushFolder(folder);
-            flushed.add(path.getFileName() + "/" + folder);
+          public void flushDirectory(String directory) throws DriverException {
+            super.flushDirectory(directory);
+            flushed.add(path.getFileName() + "/" + directory);
           }
         });
     for (boolean keep : new boolean[] {false, true}) {

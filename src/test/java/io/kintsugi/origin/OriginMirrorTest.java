@@ -3,17 +3,17 @@ package io.kintsugi.origin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kintsugi.contract.OriginMirrorContract.Outcome;
-import io.kintsugi.contract.OriginMirrorContract.Trust;
-import io.kintsugi.driver.Driver;
+import io.kintsugi.contract.origin.OriginFileSyncContract.Outcome;
+import io.kintsugi.contract.origin.OriginFileSyncContract.Trust;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
-import io.kintsugi.driver.Fault;
-import io.kintsugi.driver.Leftovers;
-import io.kintsugi.driver.LocalDriver;
-import io.kintsugi.driver.MountSettings;
-import io.kintsugi.driver.MountedDriver;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.driver.StorageDriver;
+import io.kintsugi.driver.TempFileCleanup;
+import io.kintsugi.driver.local.LocalDriver;
+import io.kintsugi.driver.local.MountSettings;
+import io.kintsugi.driver.local.MountedDriver;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
@@ -44,7 +44,7 @@ class OriginMirrorTest {
   private static final int BYTES = 4 << 20;
   private static final String NAME = "films/one";
 
-  @TempDir Path folder;
+  @TempDir Path directory;
   private House house;
   private Mirrors mirrors;
   private Vertx vertx;
@@ -52,7 +52,7 @@ class OriginMirrorTest {
   @BeforeEach
   void build(Vertx vertx) throws Exception {
     this.vertx = vertx;
-    house = new House(vertx, folder).origin("disk-1");
+    house = new House(vertx, directory).origin("disk-1");
     mirrors = new Mirrors(house);
   }
 
@@ -60,7 +60,7 @@ class OriginMirrorTest {
     start(LocalDriver::new);
   }
 
-  private void start(Function<Path, Driver> drivers) throws Exception {
+  private void start(Function<Path, StorageDriver> drivers) throws Exception {
     house.start(drivers);
     for (var id : new String[] {"right", "old"}) {
       house.createFiles(id);
@@ -96,7 +96,7 @@ class OriginMirrorTest {
   static void assertFails(FailureCode code, ThrowingCallable asking) {
     assertThatThrownBy(asking)
         .isInstanceOfSatisfying(
-            Failure.class, failure -> assertThat(failure.code()).isEqualTo(code));
+            KintsugiException.class, failure -> assertThat(failure.code()).isEqualTo(code));
   }
 
   @Test
@@ -215,7 +215,7 @@ class OriginMirrorTest {
   }
 
   /// A folder that tells no tags, so that rot can be played.
-  static Driver tagless(Path path) {
+  static StorageDriver tagless(Path path) {
     return new MountedDriver(new MountSettings(path, null));
   }
 
@@ -286,7 +286,7 @@ class OriginMirrorTest {
       try {
         mirrors.refresh("old", "right", NAME);
         return;
-      } catch (Failure e) {
+      } catch (KintsugiException e) {
         if (!e.is(FailureCode.CONFLICT)) {
           throw e;
         }
@@ -324,7 +324,8 @@ class OriginMirrorTest {
         });
     assertThat(ends.get(1))
         .isInstanceOfSatisfying(
-            Failure.class, refused -> assertThat(refused.is(FailureCode.CONFLICT)).isTrue());
+            KintsugiException.class,
+            refused -> assertThat(refused.is(FailureCode.CONFLICT)).isTrue());
     assertEqualNow();
   }
 
@@ -365,22 +366,23 @@ class OriginMirrorTest {
   }
 
   private interface Copy {
-    void of(Driver.Assembling real, long position, long lengthBytes) throws DriverException;
+    void of(StorageDriver.Assembling real, long position, long lengthBytes) throws DriverException;
   }
 
-  private record Altered(Driver.Assembling real, Copy copy) implements Driver.Assembling {
+  private record Altered(StorageDriver.Assembling real, Copy copy)
+      implements StorageDriver.Assembling {
     @Override
     public void copy(long position, long lengthBytes) throws DriverException {
       copy.of(real, position, lengthBytes);
     }
 
     @Override
-    public Driver.@Nullable Reading written() throws DriverException {
+    public StorageDriver.@Nullable Reading written() throws DriverException {
       return real.written();
     }
 
     @Override
-    public Driver.@Nullable Entry published() throws DriverException {
+    public StorageDriver.@Nullable Entry published() throws DriverException {
       return real.published();
     }
 
@@ -429,7 +431,7 @@ class OriginMirrorTest {
   @DisplayName("B10: where a place turns out not to copy ranges all of the file is brought")
   void whereAPlaceTurnsOutNotToCopyAllIsBrought() throws Exception {
     startMiscopying((_, _, _) -> {
-      throw new DriverException(new Fault.Io(NAME, "not supported"));
+      throw new DriverException(new DriverError.Io(NAME, "not supported"));
     });
     var result = mirrors.refresh("old", "right", NAME);
     assertThat(result.reason()).isEqualTo("no-copying");
@@ -465,7 +467,7 @@ class OriginMirrorTest {
     Files.setLastModifiedTime(stale, FileTime.from(Instant.now().minus(Duration.ofHours(50))));
     var before = Instant.now().minus(Duration.ofDays(2));
     try (var driver = new LocalDriver(house.root("old"))) {
-      assertThat(Leftovers.sweep(driver, before, Set.of(), _ -> false)).isEqualTo(1);
+      assertThat(TempFileCleanup.sweep(driver, before, Set.of(), _ -> false)).isEqualTo(1);
     }
     assertThat(stale).doesNotExist();
     assertThat(fresh).exists();

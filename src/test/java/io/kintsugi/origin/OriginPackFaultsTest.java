@@ -1,18 +1,19 @@
 package io.kintsugi.origin;
 
-import static io.kintsugi.kernel.FailureCode.NOT_FOUND;
-import static io.kintsugi.kernel.FailureCode.STORAGE_ERROR;
-import static io.kintsugi.kernel.FailureCode.UNAVAILABLE;
+import static io.kintsugi.core.FailureCode.NOT_FOUND;
+import static io.kintsugi.core.FailureCode.STORAGE_ERROR;
+import static io.kintsugi.core.FailureCode.UNAVAILABLE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.contract.OriginContract.Pack;
-import io.kintsugi.contract.OriginContract.RecordWritten;
-import io.kintsugi.contract.OriginContract.RecordsWritten;
-import io.kintsugi.contract.OriginContract.ShardRecord;
-import io.kintsugi.contract.Packed;
-import io.kintsugi.driver.Fault;
-import io.kintsugi.format.Marker;
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.origin.OriginContract.Pack;
+import io.kintsugi.contract.origin.OriginContract.RecordWritten;
+import io.kintsugi.contract.origin.OriginContract.RecordsWritten;
+import io.kintsugi.contract.origin.OriginContract.ShardRecord;
+import io.kintsugi.driver.DriverError;
+import io.kintsugi.format.OriginMarker;
+import io.kintsugi.origin.placement.PlacementPolicy;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
@@ -30,16 +31,16 @@ import org.junit.jupiter.api.io.TempDir;
 /// there, and nothing is acknowledged that is not (F2; T16).
 @ExtendWith(VertxExtension.class)
 class OriginPackFaultsTest {
-  private static final Fault BROKEN = new Fault.Io("x", "Input/output error");
+  private static final DriverError BROKEN = new DriverError.Io("x", "Input/output error");
 
-  @TempDir Path folder;
+  @TempDir Path directory;
   private House house;
   private FaultyDriver driver;
   private String deployment = "";
 
   @BeforeEach
   void build(Vertx vertx) throws Exception {
-    house = new House(vertx, folder);
+    house = new House(vertx, directory);
     driver = new FaultyDriver(house.root("disk-1"));
     deployment = house.origin("disk-1").start(_ -> driver);
   }
@@ -76,7 +77,7 @@ class OriginPackFaultsTest {
   @Test
   void aWriteThatFindsNoRoomIsAStorageErrorOfEachRecordAndTheOriginIsFull() throws Exception {
     house.packed("disk-1", small(1), 0);
-    driver.onWrite = new Fault.Full("x");
+    driver.onWrite = new DriverError.Full("x");
     assertCode("STORAGE_ERROR", house.records("disk-1", small(2).record(0), small(3).record(0)));
     driver.onWrite = null;
     OriginVerticleTest.assertFails(
@@ -87,11 +88,11 @@ class OriginPackFaultsTest {
 
   @Test
   void theReserveOfADiskIsNotWrittenInto() throws Exception {
-    driver.freeBytes = Placing.RESERVE_BYTES - 1;
+    driver.freeBytes = PlacementPolicy.RESERVE_BYTES - 1;
     house.check("disk-1");
     OriginVerticleTest.assertFails(
         STORAGE_ERROR, () -> house.records("disk-1", small(1).record(0)));
-    driver.freeBytes = Placing.RESERVE_BYTES + 1_000_000;
+    driver.freeBytes = PlacementPolicy.RESERVE_BYTES + 1_000_000;
     long before = house.check("disk-1").freeBytes();
     var place = house.packed("disk-1", small(1), 0);
     await()
@@ -102,7 +103,7 @@ class OriginPackFaultsTest {
   @Test
   void aDiskThatTakesNoWritesIsSaidToBeSoAndIsStillRead() throws Exception {
     var place = house.packed("disk-1", small(1), 0);
-    driver.onWrite = new Fault.ReadOnly("x");
+    driver.onWrite = new DriverError.ReadOnly("x");
     driver.readOnly = true;
     assertCode("UNAVAILABLE", house.records("disk-1", small(2).record(0)));
     assertThat(house.check("disk-1").writable()).isFalse();
@@ -136,12 +137,12 @@ class OriginPackFaultsTest {
     house.packed("disk-1", small(1), 0);
     int closed = driver.closed.get();
     var hanging = new CountDownLatch(1);
-    driver.hangOnFolderFlush = hanging;
+    driver.hangOnDirectoryFlush = hanging;
     var shard = ShardFiles.of(ShardFiles.writeId(9));
     var first = house.on(() -> Future.succeededFuture(house.begin("disk-1", shard, 0)));
     driver.awaitHanging();
     assertCode("TIMEOUT", House.await(begin(small(2).record(0))).records());
-    driver.hangOnFolderFlush = null;
+    driver.hangOnDirectoryFlush = null;
     hanging.countDown();
     House.await(first.transform(_ -> Future.succeededFuture()));
     await().until(() -> driver.closed.get() == closed + 1);
@@ -153,13 +154,13 @@ class OriginPackFaultsTest {
     var flushing = new CountDownLatch(1);
     driver.hangOnFlush = flushing;
     int flushes = driver.flushes.get();
-    var answer = begin(small(2).record(0));
+    var response = begin(small(2).record(0));
     driver.awaitHanging();
-    Files.delete(house.root("disk-1").resolve(Marker.FILE_NAME));
+    Files.delete(house.root("disk-1").resolve(OriginMarker.FILE_NAME));
     assertThat(house.check("disk-1").marker()).isEqualTo("blank");
     driver.hangOnFlush = null;
     flushing.countDown();
-    assertCode("UNAVAILABLE", House.await(answer).records());
+    assertCode("UNAVAILABLE", House.await(response).records());
     assertThat(driver.flushes.get()).isEqualTo(flushes + 1);
   }
 
@@ -168,12 +169,12 @@ class OriginPackFaultsTest {
     var before = house.packed("disk-1", small(1), 0);
     var flushing = new CountDownLatch(1);
     driver.hangOnFlush = flushing;
-    var answer = begin(small(2).record(0));
+    var response = begin(small(2).record(0));
     driver.awaitHanging();
     Files.delete(house.root("disk-1").resolve(before.pack()));
     driver.hangOnFlush = null;
     flushing.countDown();
-    var after = House.await(answer).records().getFirst().packed();
+    var after = House.await(response).records().getFirst().packed();
     assertThat(after).isNotNull();
     assertThat(after.pack()).isNotEqualTo(before.pack());
     assertThat(bytes(after)).isEqualTo(small(2).packed(0));
@@ -182,7 +183,7 @@ class OriginPackFaultsTest {
   @Test
   void aRootThatVanishedIsNotMadeByARecordAndComesBackByItself() throws Exception {
     var before = house.packed("disk-1", small(1), 0);
-    var aside = folder.resolve("aside");
+    var aside = directory.resolve("aside");
     Files.move(house.root("disk-1"), aside);
     assertCode("UNAVAILABLE", house.records("disk-1", small(2).record(0)));
     assertThat(house.root("disk-1")).doesNotExist();
@@ -203,12 +204,12 @@ class OriginPackFaultsTest {
   void aReplacedDiskGetsAPackOfItsOwnAndTheOldOneIsReadNoMore() throws Exception {
     var before = house.packed("disk-1", small(1), 0);
     assertThat(read(small(1), before)).isEqualTo(small(1).file(0));
-    Files.move(house.root("disk-1"), folder.resolve("old"));
+    Files.move(house.root("disk-1"), directory.resolve("old"));
     Files.createDirectory(house.root("disk-1"));
     house.replace("disk-1");
     var after = house.packed("disk-1", small(2), 0);
     assertThat(after.pack()).isNotEqualTo(before.pack());
-    assertThat(folder.resolve("old").resolve(after.pack())).doesNotExist();
+    assertThat(directory.resolve("old").resolve(after.pack())).doesNotExist();
     assertThat(bytes(after)).isEqualTo(small(2).packed(0));
     OriginVerticleTest.assertFails(NOT_FOUND, () -> read(small(1), before));
   }
@@ -218,10 +219,10 @@ class OriginPackFaultsTest {
     house.packed("disk-1", small(1), 0);
     var hanging = new CountDownLatch(1);
     driver.hangOnFlush = hanging;
-    var answer = begin(small(2).record(0));
+    var response = begin(small(2).record(0));
     driver.awaitHanging();
     house.stop(deployment);
-    assertThat(answer.result()).isNull();
+    assertThat(response.result()).isNull();
     assertThat(house.sessions.closed).isEmpty();
     hanging.countDown();
   }
@@ -244,11 +245,11 @@ class OriginPackFaultsTest {
     return OriginPacksTest.small(counter);
   }
 
-  private byte[] read(ShardFiles shards, Packed place) throws Exception {
+  private byte[] read(ShardFiles shards, PackLocation place) throws Exception {
     return house.read("disk-1", shards.name(0).path(), place, 0, 1 << 20);
   }
 
-  private byte[] bytes(Packed place) throws Exception {
+  private byte[] bytes(PackLocation place) throws Exception {
     var bytes = Files.readAllBytes(house.root("disk-1").resolve(place.pack()));
     int from = (int) place.offset();
     return Arrays.copyOfRange(bytes, from, from + (int) place.sizeBytes());

@@ -1,15 +1,15 @@
 package io.kintsugi.origin;
 
-import static io.kintsugi.kernel.FailureCode.INVALID_REQUEST;
-import static io.kintsugi.kernel.FailureCode.NOT_FOUND;
-import static io.kintsugi.kernel.FailureCode.UNAVAILABLE;
+import static io.kintsugi.core.FailureCode.INVALID_REQUEST;
+import static io.kintsugi.core.FailureCode.NOT_FOUND;
+import static io.kintsugi.core.FailureCode.UNAVAILABLE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.Packed;
-import io.kintsugi.driver.Fault;
-import io.kintsugi.format.Geometry;
-import io.kintsugi.format.Marker;
-import io.kintsugi.format.Striping;
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.driver.DriverError;
+import io.kintsugi.format.ErasureGeometry;
+import io.kintsugi.format.OriginMarker;
+import io.kintsugi.format.StripeLayout;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.nio.file.Files;
@@ -27,17 +27,17 @@ import org.junit.jupiter.api.io.TempDir;
 class OriginPackReadTest {
   private static final ShardFiles SMALL = OriginPacksTest.small(1);
   private static final ShardFiles LARGE =
-      ShardFiles.of(ShardFiles.writeId(2), new Geometry(2, 1), 1_300_000);
+      ShardFiles.of(ShardFiles.writeId(2), new ErasureGeometry(2, 1), 1_300_000);
 
-  @TempDir Path folder;
+  @TempDir Path directory;
   private House house;
   private FaultyDriver driver;
-  private Packed small;
-  private Packed large;
+  private PackLocation small;
+  private PackLocation large;
 
   @BeforeEach
   void build(Vertx vertx) throws Exception {
-    house = new House(vertx, folder);
+    house = new House(vertx, directory);
     driver = new FaultyDriver(house.root("disk-1"));
     house.origin("disk-1").start(_ -> driver);
     small = house.packed("disk-1", SMALL, 0);
@@ -74,8 +74,8 @@ class OriginPackReadTest {
   @Test
   void manySmallReadsOpenThePackOnce() throws Exception {
     for (int i = 0; i < 50; i++) {
-      assertThat(read(SMALL, 0, small, Striping.FILE_HEADER_BYTES, 64)).hasSize(64);
-      assertThat(read(LARGE, 1, large, Striping.FILE_HEADER_BYTES, 300_000)).hasSize(300_000);
+      assertThat(read(SMALL, 0, small, StripeLayout.FILE_HEADER_BYTES, 64)).hasSize(64);
+      assertThat(read(LARGE, 1, large, StripeLayout.FILE_HEADER_BYTES, 300_000)).hasSize(300_000);
     }
     assertThat(driver.opened).hasValue(1);
   }
@@ -83,7 +83,7 @@ class OriginPackReadTest {
   @Test
   void aPackThatFailedIsOpenedAnewForTheNextReader() throws Exception {
     read(SMALL, 0, small, 0, 10);
-    driver.onRead = new Fault.Io("x", "Stale file handle");
+    driver.onRead = new DriverError.Io("x", "Stale file handle");
     OriginVerticleTest.assertFails(UNAVAILABLE, () -> read(SMALL, 0, small, 0, 10));
     driver.onRead = null;
     house.checkUntil("disk-1", "healthy");
@@ -107,7 +107,7 @@ class OriginPackReadTest {
   void aPackThatIsNotThereIsNotFoundOnlyUnderAVerifiedMarker() throws Exception {
     Files.delete(house.root("disk-1").resolve(small.pack()));
     OriginVerticleTest.assertFails(NOT_FOUND, () -> read(SMALL, 0, small, 0, 10));
-    Files.delete(house.root("disk-1").resolve(Marker.FILE_NAME));
+    Files.delete(house.root("disk-1").resolve(OriginMarker.FILE_NAME));
     OriginVerticleTest.assertFails(UNAVAILABLE, () -> read(SMALL, 0, small, 0, 10));
   }
 
@@ -118,7 +118,7 @@ class OriginPackReadTest {
     int present = 1000;
     Files.write(pack, Arrays.copyOf(bytes, (int) large.offset() + present));
     assertThat(read(LARGE, 1, large, 0, 2 << 20))
-        .isEqualTo(Arrays.copyOf(LARGE.file(1), present + Striping.FILE_HEADER_BYTES - 128));
+        .isEqualTo(Arrays.copyOf(LARGE.file(1), present + StripeLayout.FILE_HEADER_BYTES - 128));
     Files.write(pack, Arrays.copyOf(bytes, (int) small.sizeBytes()));
     assertThat(read(LARGE, 1, large, 0, 2 << 20)).isEmpty();
     assertThat(read(SMALL, 0, small, 0, 1 << 20)).isEqualTo(SMALL.file(0));
@@ -126,7 +126,7 @@ class OriginPackReadTest {
 
   @Test
   void nothingBeyondTheRecordIsShownWhateverTheAskerWants() throws Exception {
-    var shorter = new Packed(small.pack(), small.offset(), small.sizeBytes() - 10);
+    var shorter = new PackLocation(small.pack(), small.offset(), small.sizeBytes() - 10);
     assertThat(read(SMALL, 0, shorter, 0, 1 << 20))
         .isEqualTo(Arrays.copyOf(SMALL.file(0), SMALL.file(0).length - 10));
   }
@@ -135,19 +135,19 @@ class OriginPackReadTest {
   void whatIsNoPlaceInAPackIsRefused() {
     for (var place :
         List.of(
-            new Packed("packs/x", 0, 100),
-            new Packed("objects/012/x", 0, 100),
-            new Packed("packs/../kintsugi-origin.json", 0, 100),
-            new Packed(small.pack(), 32, 100),
-            new Packed(small.pack(), -64, 100),
-            new Packed(small.pack(), 0, 0),
-            new Packed(small.pack(), Long.MAX_VALUE & -64, 100),
-            new Packed(small.pack(), 0, Long.MAX_VALUE))) {
+            new PackLocation("packs/x", 0, 100),
+            new PackLocation("objects/012/x", 0, 100),
+            new PackLocation("packs/../kintsugi-origin.json", 0, 100),
+            new PackLocation(small.pack(), 32, 100),
+            new PackLocation(small.pack(), -64, 100),
+            new PackLocation(small.pack(), 0, 0),
+            new PackLocation(small.pack(), Long.MAX_VALUE & -64, 100),
+            new PackLocation(small.pack(), 0, Long.MAX_VALUE))) {
       OriginVerticleTest.assertFails(INVALID_REQUEST, () -> read(SMALL, 0, place, 0, 10));
     }
   }
 
-  private byte[] read(ShardFiles shards, int index, Packed place, long offset, long length)
+  private byte[] read(ShardFiles shards, int index, PackLocation place, long offset, long length)
       throws Exception {
     return house.read("disk-1", shards.name(index).path(), place, offset, length);
   }

@@ -1,33 +1,33 @@
 package io.kintsugi.origin;
 
-import static io.kintsugi.contract.Evidence.CORRUPT;
-import static io.kintsugi.contract.Evidence.HEALTHY;
-import static io.kintsugi.contract.Evidence.MISSING;
-import static io.kintsugi.contract.Evidence.STALE;
-import static io.kintsugi.contract.Evidence.UNKNOWN;
-import static io.kintsugi.contract.Evidence.UNREACHABLE;
-import static io.kintsugi.contract.OriginContract.Depth.DEEP;
-import static io.kintsugi.contract.OriginContract.Depth.FORENSIC;
-import static io.kintsugi.contract.OriginContract.Depth.NORMAL;
-import static io.kintsugi.contract.OriginContract.Depth.QUICK;
-import static io.kintsugi.kernel.FailureCode.INVALID_REQUEST;
-import static io.kintsugi.kernel.FailureCode.UNAVAILABLE;
+import static io.kintsugi.contract.model.ShardStatus.CORRUPT;
+import static io.kintsugi.contract.model.ShardStatus.HEALTHY;
+import static io.kintsugi.contract.model.ShardStatus.MISSING;
+import static io.kintsugi.contract.model.ShardStatus.STALE;
+import static io.kintsugi.contract.model.ShardStatus.UNKNOWN;
+import static io.kintsugi.contract.model.ShardStatus.UNREACHABLE;
+import static io.kintsugi.contract.origin.OriginContract.Depth.DEEP;
+import static io.kintsugi.contract.origin.OriginContract.Depth.FORENSIC;
+import static io.kintsugi.contract.origin.OriginContract.Depth.NORMAL;
+import static io.kintsugi.contract.origin.OriginContract.Depth.QUICK;
+import static io.kintsugi.core.FailureCode.INVALID_REQUEST;
+import static io.kintsugi.core.FailureCode.UNAVAILABLE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.Evidence;
-import io.kintsugi.contract.OriginContract;
-import io.kintsugi.contract.OriginContract.Depth;
-import io.kintsugi.contract.OriginContract.ExpectedRecord;
-import io.kintsugi.contract.OriginContract.ListPacked;
-import io.kintsugi.contract.OriginContract.PackedShard;
-import io.kintsugi.contract.OriginContract.RecordFindings;
-import io.kintsugi.contract.OriginContract.ShardFinding;
-import io.kintsugi.contract.OriginContract.ShardRecord;
-import io.kintsugi.contract.Packed;
-import io.kintsugi.driver.Fault;
-import io.kintsugi.format.Block;
-import io.kintsugi.format.Geometry;
-import io.kintsugi.format.Marker;
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.Depth;
+import io.kintsugi.contract.origin.OriginContract.ExpectedRecord;
+import io.kintsugi.contract.origin.OriginContract.ListPacked;
+import io.kintsugi.contract.origin.OriginContract.PackedShard;
+import io.kintsugi.contract.origin.OriginContract.RecordFindings;
+import io.kintsugi.contract.origin.OriginContract.ShardFinding;
+import io.kintsugi.contract.origin.OriginContract.ShardRecord;
+import io.kintsugi.driver.DriverError;
+import io.kintsugi.format.ErasureGeometry;
+import io.kintsugi.format.OriginMarker;
+import io.kintsugi.format.ShardBlock;
 import io.kintsugi.format.ShardHeader;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
@@ -64,16 +64,16 @@ class OriginPackVerifyTest {
     }
   }
 
-  @TempDir Path folder;
+  @TempDir Path directory;
   private House house;
   private FaultyDriver driver;
   private String deployment = "";
-  private final List<Packed> places = new ArrayList<>();
+  private final List<PackLocation> places = new ArrayList<>();
   private byte[] sound;
 
   @BeforeEach
   void build(Vertx vertx) throws Exception {
-    house = new House(vertx, folder);
+    house = new House(vertx, directory);
     driver = new FaultyDriver(house.root("disk-1"));
     deployment = house.origin("disk-1").start(_ -> driver);
     for (int from = 0; from < COUNT; from += 40) {
@@ -85,15 +85,15 @@ class OriginPackVerifyTest {
         places.add(Objects.requireNonNull(written.packed()));
       }
     }
-    assertThat(places).extracting(Packed::pack).containsOnly(places.getFirst().pack());
+    assertThat(places).extracting(PackLocation::pack).containsOnly(places.getFirst().pack());
     sound = Files.readAllBytes(pack());
     assertThat(sound.length).isGreaterThan(3 << 20);
   }
 
   private static ShardFiles shard(int i, boolean large) {
     return large
-        ? ShardFiles.of(ShardFiles.writeId(i), new Geometry(2, 1), 1_048_000)
-        : ShardFiles.of(ShardFiles.writeId(i), new Geometry(1, 1), 1 + 137L * i);
+        ? ShardFiles.of(ShardFiles.writeId(i), new ErasureGeometry(2, 1), 1_048_000)
+        : ShardFiles.of(ShardFiles.writeId(i), new ErasureGeometry(1, 1), 1 + 137L * i);
   }
 
   @Test
@@ -137,8 +137,8 @@ class OriginPackVerifyTest {
     var found = new ArrayList<PackedShard>();
     Long next = 0L;
     while (next != null) {
-      var question = new ListPacked(packName(), house.incarnation("disk-1"), next);
-      var page = house.ask(OriginContract.LIST_PACKED.at("disk-1"), question);
+      var request = new ListPacked(packName(), house.incarnation("disk-1"), next);
+      var page = house.ask(OriginContract.LIST_PACKED.at("disk-1"), request);
       found.addAll(page.shards());
       next = page.nextOffset();
     }
@@ -192,14 +192,15 @@ class OriginPackVerifyTest {
     var record = SHARDS.get(VICTIM).packed(0);
     record[128 + 64 + 7] ^= 1;
     var header = ((ShardHeader.Decoded.Ok) ShardHeader.decode(record, 0)).header();
-    Block.encodeHead(record, 128, header.writeId(), 0, 1, 1, 0, header.lastCell());
+    ShardBlock.encodeHead(record, 128, header.writeId(), 0, 1, 1, 0, header.lastCell());
     put(VICTIM, record);
     assertEvidence(HEALTHY, HEALTHY, HEALTHY, CORRUPT);
   }
 
   @Test
   void anotherWritesSoundShardInItsPlaceIsStaleOnceAllOfItIsSeen() throws Exception {
-    var other = ShardFiles.of(ShardFiles.writeId(9999), new Geometry(1, 1), 1 + 137L * VICTIM);
+    var other =
+        ShardFiles.of(ShardFiles.writeId(9999), new ErasureGeometry(1, 1), 1 + 137L * VICTIM);
     put(VICTIM, other.packed(0));
     assertEvidence(HEALTHY, CORRUPT, STALE, STALE);
     put(VICTIM, SHARDS.get(VICTIM).packed(1));
@@ -251,7 +252,7 @@ class OriginPackVerifyTest {
         ShardFiles.of(
             ShardFiles.writeId(VICTIM),
             ShardFiles.OTHER_KEY,
-            new Geometry(1, 1),
+            new ErasureGeometry(1, 1),
             1 + 137L * VICTIM);
     put(VICTIM, strange.packed(0));
     assertEvidence(HEALTHY, UNKNOWN, UNKNOWN, UNKNOWN);
@@ -270,7 +271,7 @@ class OriginPackVerifyTest {
       assertThat(verify(VICTIM, depth).evidence()).isEqualTo(MISSING);
     }
     assertThat(look(QUICK).findings().getFirst().detail()).isEqualTo("no pack " + packName());
-    Files.delete(house.root("disk-1").resolve(Marker.FILE_NAME));
+    Files.delete(house.root("disk-1").resolve(OriginMarker.FILE_NAME));
     var told = look(DEEP);
     assertThat(told.markerVerified()).isFalse();
     assertThat(told.findings())
@@ -294,7 +295,7 @@ class OriginPackVerifyTest {
 
   @Test
   void aDiskThatCannotBeReadIsUnreachableAndNeverDamage() throws Exception {
-    driver.onRead = new Fault.Io("x", "Input/output error");
+    driver.onRead = new DriverError.Io("x", "Input/output error");
     assertThat(look(DEEP).findings())
         .hasSize(COUNT)
         .extracting(ShardFinding::evidence)
@@ -345,7 +346,8 @@ class OriginPackVerifyTest {
     OriginVerticleTest.assertFails(UNAVAILABLE, () -> look(DEEP));
   }
 
-  private void assertEvidence(Evidence quick, Evidence normal, Evidence deep, Evidence forensic)
+  private void assertEvidence(
+      ShardStatus quick, ShardStatus normal, ShardStatus deep, ShardStatus forensic)
       throws Exception {
     var wanted = Map.of(QUICK, quick, NORMAL, normal, DEEP, deep, FORENSIC, forensic);
     for (var depth : Depth.values()) {

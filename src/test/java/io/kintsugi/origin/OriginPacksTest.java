@@ -1,19 +1,20 @@
 package io.kintsugi.origin;
 
-import static io.kintsugi.kernel.FailureCode.INVALID_REQUEST;
-import static io.kintsugi.kernel.FailureCode.UNAVAILABLE;
+import static io.kintsugi.core.FailureCode.INVALID_REQUEST;
+import static io.kintsugi.core.FailureCode.UNAVAILABLE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.MetricsContract;
-import io.kintsugi.contract.OriginContract;
-import io.kintsugi.contract.OriginContract.Pack;
-import io.kintsugi.contract.OriginContract.RecordWritten;
-import io.kintsugi.contract.OriginContract.ShardRecord;
-import io.kintsugi.contract.Packed;
-import io.kintsugi.format.Geometry;
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.Pack;
+import io.kintsugi.contract.origin.OriginContract.RecordWritten;
+import io.kintsugi.contract.origin.OriginContract.ShardRecord;
+import io.kintsugi.core.bus.InlineBytes;
+import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.PackRecord;
-import io.kintsugi.kernel.Payload;
+import io.kintsugi.origin.pack.ActivePack;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
@@ -33,33 +34,34 @@ import org.junit.jupiter.api.io.TempDir;
 /// Small shards written into packs, many of them with one flush.
 @ExtendWith(VertxExtension.class)
 class OriginPacksTest {
-  private static final Geometry COPIES = new Geometry(1, 2);
+  private static final ErasureGeometry COPIES = new ErasureGeometry(1, 2);
 
-  @TempDir Path folder;
+  @TempDir Path directory;
   private House house;
   private FaultyDriver driver;
   private String deployment = "";
 
   @BeforeEach
   void build(Vertx vertx) throws Exception {
-    house = new House(vertx, folder);
+    house = new House(vertx, directory);
     driver = new FaultyDriver(house.root("disk-1"));
     deployment = house.origin("disk-1").start(_ -> driver);
   }
 
   @Test
   void aRecordLiesInAPackAsItCameAndItsNameIsFlushedBefore() throws Exception {
-    int before = driver.folderFlushes.get();
+    int before = driver.directoryFlushes.get();
     var shard = small(1);
     var place = house.packed("disk-1", shard, 0);
-    assertThat(place).isEqualTo(new Packed("packs/abcdef0000000000-1", 0, shard.packed(0).length));
+    assertThat(place)
+        .isEqualTo(new PackLocation("packs/abcdef0000000000-1", 0, shard.packed(0).length));
     assertThat(bytes(place)).isEqualTo(shard.packed(0));
     assertThat(driver.flushes).hasValue(1);
-    assertThat(driver.folderFlushes.get() - before).isEqualTo(2);
+    assertThat(driver.directoryFlushes.get() - before).isEqualTo(2);
 
     house.packed("disk-1", small(2), 0);
     assertThat(driver.flushes).hasValue(2);
-    assertThat(driver.folderFlushes.get() - before).isEqualTo(2);
+    assertThat(driver.directoryFlushes.get() - before).isEqualTo(2);
   }
 
   @Test
@@ -84,18 +86,18 @@ class OriginPacksTest {
   void whatArrivesWhileAFlushRunsSharesTheNextOne() throws Exception {
     var flushing = new CountDownLatch(1);
     driver.hangOnFlush = flushing;
-    var answers = new ArrayList<Future<OriginContract.RecordsWritten>>();
-    answers.add(begin(small(1).record(0)));
+    var responses = new ArrayList<Future<OriginContract.RecordsWritten>>();
+    responses.add(begin(small(1).record(0)));
     driver.awaitHanging();
     for (int i = 2; i <= 100; i++) {
-      answers.add(begin(small(i).record(0)));
+      responses.add(begin(small(i).record(0)));
     }
     settle();
-    assertThat(answers).noneMatch(Future::isComplete);
+    assertThat(responses).noneMatch(Future::isComplete);
     driver.hangOnFlush = null;
     flushing.countDown();
-    for (var answer : answers) {
-      assertThat(House.await(answer).records()).allMatch(written -> written.packed() != null);
+    for (var response : responses) {
+      assertThat(House.await(response).records()).allMatch(written -> written.packed() != null);
     }
     assertThat(driver.flushes.get()).isBetween(2, 3);
     assertThat(house.packs("disk-1")).hasSize(1);
@@ -110,20 +112,20 @@ class OriginPacksTest {
     var written =
         house.records(
             "disk-1",
-            new ShardRecord("objects/../x", Payload.of(good.packed(0))),
-            new ShardRecord(good.name(1).path(), Payload.of(good.packed(0))),
-            new ShardRecord(small(2).name(0).path(), Payload.of(good.packed(0))),
-            new ShardRecord(good.name(0).path(), Payload.of(torn)),
-            new ShardRecord(good.name(0).path(), Payload.of(cut)),
-            new ShardRecord(good.name(0).path(), Payload.of(new byte[5])),
-            new ShardRecord(good.name(0).path(), Payload.of(good.file(0))),
+            new ShardRecord("objects/../x", InlineBytes.of(good.packed(0))),
+            new ShardRecord(good.name(1).path(), InlineBytes.of(good.packed(0))),
+            new ShardRecord(small(2).name(0).path(), InlineBytes.of(good.packed(0))),
+            new ShardRecord(good.name(0).path(), InlineBytes.of(torn)),
+            new ShardRecord(good.name(0).path(), InlineBytes.of(cut)),
+            new ShardRecord(good.name(0).path(), InlineBytes.of(new byte[5])),
+            new ShardRecord(good.name(0).path(), InlineBytes.of(good.file(0))),
             good.record(0));
     assertThat(written.subList(0, 7))
         .extracting(RecordWritten::failedCode)
         .containsOnly("INVALID_REQUEST");
     assertThat(written.get(1).failedText()).contains("of another index, 0");
     assertThat(written.get(7).packed())
-        .isEqualTo(new Packed("packs/abcdef0000000000-1", 0, good.packed(0).length));
+        .isEqualTo(new PackLocation("packs/abcdef0000000000-1", 0, good.packed(0).length));
     assertThat(house.packs("disk-1").getFirst().sizeBytes())
         .isEqualTo(PackRecord.aligned(good.packed(0).length));
   }
@@ -137,15 +139,15 @@ class OriginPacksTest {
         () -> house.records("disk-1", large.record(0), large.record(1), large.record(2)));
     var flushing = new CountDownLatch(1);
     driver.hangOnFlush = flushing;
-    var answers = new ArrayList<Future<OriginContract.RecordsWritten>>();
+    var responses = new ArrayList<Future<OriginContract.RecordsWritten>>();
     for (int i = 0; i < 8; i++) {
-      answers.add(begin(two));
+      responses.add(begin(two));
     }
     OriginVerticleTest.assertFails(UNAVAILABLE, () -> house.records("disk-1", two));
     driver.hangOnFlush = null;
     flushing.countDown();
-    for (var answer : answers) {
-      assertThat(House.await(answer).records()).allMatch(written -> written.packed() != null);
+    for (var response : responses) {
+      assertThat(House.await(response).records()).allMatch(written -> written.packed() != null);
     }
     assertThat(house.records("disk-1", two)).allMatch(written -> written.packed() != null);
   }
@@ -153,18 +155,18 @@ class OriginPacksTest {
   @Test
   void aPackIsSealedBeforeItGrowsBeyond64MebibytesAndNeverTouchedAgain() throws Exception {
     var large = ShardFiles.of(ShardFiles.writeId(1), COPIES, 2_050_000);
-    var places = new ArrayList<Packed>();
+    var places = new ArrayList<PackLocation>();
     for (int i = 0; i < 17; i++) {
       for (var written : house.records("disk-1", large.record(0), large.record(1))) {
         places.add(Objects.requireNonNull(written.packed()));
       }
     }
-    assertThat(places).extracting(Packed::pack).contains("packs/abcdef0000000000-2");
+    assertThat(places).extracting(PackLocation::pack).contains("packs/abcdef0000000000-2");
     assertThat(bytes(places.getLast())).isEqualTo(large.packed(1));
     assertThat(bytes(places.getFirst())).isEqualTo(large.packed(0));
     var packs = house.packs("disk-1");
     assertThat(packs).extracting(Pack::open).containsExactly(false, true);
-    assertThat(packs.getFirst().sizeBytes()).isBetween(60L << 20, OpenPack.MAX_BYTES);
+    assertThat(packs.getFirst().sizeBytes()).isBetween(60L << 20, ActivePack.MAX_BYTES);
     settle();
     await().untilAsserted(() -> assertThat(driver.closed).hasValue(1));
   }
@@ -216,7 +218,7 @@ class OriginPacksTest {
     house.sessions.leaseMillis = 60;
     var flushing = new CountDownLatch(1);
     driver.hangOnFlush = flushing;
-    var answer = begin(small(1).record(0));
+    var response = begin(small(1).record(0));
     driver.awaitHanging();
     house.sessions.lost = true;
     House.await(house.vertx.timer(100));
@@ -224,7 +226,7 @@ class OriginPacksTest {
     assertThat(driver.closed).hasValue(0);
     driver.hangOnFlush = null;
     flushing.countDown();
-    assertThat(House.await(answer).records()).allMatch(written -> written.packed() != null);
+    assertThat(House.await(response).records()).allMatch(written -> written.packed() != null);
     assertThat(house.packs("disk-1")).extracting(Pack::open).containsExactly(false);
   }
 
@@ -301,7 +303,7 @@ class OriginPacksTest {
     return ShardFiles.of(ShardFiles.writeId(counter), COPIES, 1000);
   }
 
-  private byte[] bytes(Packed place) throws Exception {
+  private byte[] bytes(PackLocation place) throws Exception {
     return file(place.pack(), place.offset(), place.offset() + place.sizeBytes());
   }
 

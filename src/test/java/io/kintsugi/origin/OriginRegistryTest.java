@@ -1,34 +1,35 @@
 package io.kintsugi.origin;
 
-import static io.kintsugi.kernel.FailureCode.CONFLICT;
-import static io.kintsugi.kernel.FailureCode.INVALID_REQUEST;
-import static io.kintsugi.kernel.FailureCode.NOT_FOUND;
-import static io.kintsugi.kernel.FailureCode.UNAVAILABLE;
+import static io.kintsugi.core.FailureCode.CONFLICT;
+import static io.kintsugi.core.FailureCode.INVALID_REQUEST;
+import static io.kintsugi.core.FailureCode.NOT_FOUND;
+import static io.kintsugi.core.FailureCode.UNAVAILABLE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.contract.CatalogOriginContract.OriginRow;
-import io.kintsugi.contract.OriginContract;
-import io.kintsugi.contract.OriginContract.OriginState;
-import io.kintsugi.contract.OriginContract.Place;
-import io.kintsugi.contract.OriginDefinition;
-import io.kintsugi.contract.OriginHealthContract;
-import io.kintsugi.contract.OriginHealthContract.GetOriginHealth;
-import io.kintsugi.contract.RegistryContract;
-import io.kintsugi.contract.RegistryContract.ChangeOrigin;
-import io.kintsugi.contract.RegistryContract.ChangePool;
-import io.kintsugi.contract.RegistryContract.CreateOrigin;
-import io.kintsugi.contract.RegistryContract.DrainOrigin;
-import io.kintsugi.contract.RegistryContract.GetPool;
-import io.kintsugi.contract.RegistryContract.ListViews;
-import io.kintsugi.contract.RegistryContract.OriginChange;
-import io.kintsugi.contract.RegistryContract.OriginView;
-import io.kintsugi.contract.RegistryContract.RemoveOrigin;
-import io.kintsugi.contract.RegistryContract.Usage;
-import io.kintsugi.contract.Secrets;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Place;
+import io.kintsugi.contract.origin.OriginCredentials;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginHealthContract;
+import io.kintsugi.contract.origin.OriginHealthContract.GetOriginHealth;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.ChangeOrigin;
+import io.kintsugi.contract.origin.OriginRegistryContract.ChangePool;
+import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
+import io.kintsugi.contract.origin.OriginRegistryContract.DrainOrigin;
+import io.kintsugi.contract.origin.OriginRegistryContract.GetPool;
+import io.kintsugi.contract.origin.OriginRegistryContract.ListViews;
+import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
+import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
+import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
+import io.kintsugi.contract.origin.OriginRegistryContract.Usage;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.origin.config.CredentialCipher;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.io.IOException;
@@ -51,12 +52,12 @@ class OriginRegistryTest {
   private static final OriginChange NOTHING =
       new OriginChange(null, null, null, null, null, null, null, null, null, null, null, null);
 
-  @TempDir Path folder;
+  @TempDir Path directory;
   private House house;
 
   @BeforeEach
   void build(Vertx vertx) throws Exception {
-    house = new House(vertx, folder);
+    house = new House(vertx, directory);
   }
 
   private OriginDefinition local(String id) {
@@ -64,11 +65,12 @@ class OriginRegistryTest {
   }
 
   private OriginView create(OriginDefinition definition) throws Exception {
-    return house.ask(RegistryContract.CREATE_ORIGIN, new CreateOrigin(definition, Secrets.NONE));
+    return house.ask(
+        OriginRegistryContract.CREATE_ORIGIN, new CreateOrigin(definition, OriginCredentials.NONE));
   }
 
   private OriginView change(String id, OriginChange change) throws Exception {
-    return house.ask(RegistryContract.CHANGE_ORIGIN, new ChangeOrigin(id, change));
+    return house.ask(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin(id, change));
   }
 
   private List<String> ids() throws Exception {
@@ -83,7 +85,7 @@ class OriginRegistryTest {
   private static void assertFails(FailureCode code, ThrowingCallable asking, String... words) {
     assertThatThrownBy(asking)
         .isInstanceOfSatisfying(
-            Failure.class,
+            KintsugiException.class,
             failure -> {
               assertThat(failure.code()).isEqualTo(code);
               for (var word : words) {
@@ -124,13 +126,13 @@ class OriginRegistryTest {
 
   @Test
   void aFolderBelowTheDataDirectoryGoesAlongWithIt() throws Exception {
-    var data = folder.resolve("data");
+    var data = directory.resolve("data");
     var disk = OriginDefinition.of("disk-2", "local", Map.of("path", data + "/origins/disk-2"));
     Files.createDirectories(data.resolve("origins"));
     var first = house.with("dataFolder", data.toString()).start();
     create(disk);
     house.stop(first);
-    var moved = folder.resolve("moved");
+    var moved = directory.resolve("moved");
     Files.move(data, moved);
     house.with("dataFolder", moved.toString()).start();
     assertThat(house.state("disk-2").marker()).isEqualTo("ours");
@@ -207,7 +209,7 @@ class OriginRegistryTest {
     change(
         "disk-1",
         new OriginChange(null, null, null, null, null, null, 0L, 1000L, null, null, null, null));
-    house.ask(RegistryContract.LIST_VIEWS, new ListViews());
+    house.ask(OriginRegistryContract.LIST_VIEWS, new ListViews());
     var state = house.state("disk-1");
     assertThat(state.totalBytes()).isEqualTo(1000);
     assertThat(state.freeBytes()).isBetween(0L, 100L);
@@ -224,22 +226,25 @@ class OriginRegistryTest {
     house.registry.usages.put("disk-2", new Usage(300, 0, 3));
     assertFails(
         CONFLICT,
-        () -> house.ask(RegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false)),
+        () -> house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false)),
         "in use");
-    var drain = house.ask(RegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-2", "start"));
+    var drain = house.ask(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-2", "start"));
     assertThat(drain.state()).isEqualTo("running");
     assertThat(drain.segmentsLeft()).isEqualTo(3);
     assertThat(house.state("disk-2").flags()).contains(OriginState.DRAINING);
     assertThat(house.state("disk-2").writable()).isFalse();
-    assertThat(house.ask(RegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-2", "pause")).state())
+    assertThat(
+            house
+                .ask(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-2", "pause"))
+                .state())
         .isEqualTo("paused");
     assertThat(house.state("disk-2").flags()).contains(OriginState.DRAINING);
     assertFails(
         CONFLICT,
-        () -> house.ask(RegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false)),
+        () -> house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false)),
         "3 segments");
     house.registry.usages.clear();
-    var gone = house.ask(RegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false));
+    var gone = house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false));
     assertThat(gone.segments()).isZero();
     assertThat(ids()).containsExactly("disk-1");
     assertFails(CONFLICT, () -> create(local("disk-2")), "removed");
@@ -255,24 +260,24 @@ class OriginRegistryTest {
     house.registry.usages.put("disk-9", new Usage(300, 0, 3));
     assertFails(
         CONFLICT,
-        () -> house.ask(RegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-9", false)),
+        () -> house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-9", false)),
         "3 segments");
-    house.ask(RegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-9", true));
+    house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-9", true));
     assertThat(house.rows.get("disk-9").state()).isEqualTo("removed");
     assertFails(
         NOT_FOUND,
-        () -> house.ask(RegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-9", true)),
+        () -> house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-9", true)),
         "disk-9");
   }
 
   @Test
   void aDrainSurvivesARestartAndCanBeCalledOff() throws Exception {
     var first = house.origin("disk-1").start();
-    house.ask(RegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", "start"));
+    house.ask(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", "start"));
     house.stop(first);
     house.start();
     assertThat(house.state("disk-1").flags()).contains(OriginState.DRAINING);
-    house.ask(RegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", "cancel"));
+    house.ask(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", "cancel"));
     assertThat(house.state("disk-1").flags()).doesNotContain(OriginState.DRAINING);
     assertThat(house.state("disk-1").writable()).isTrue();
   }
@@ -286,7 +291,7 @@ class OriginRegistryTest {
     house.write("disk-2", shards, 0);
     house.packed("disk-2", ShardFiles.of(ShardFiles.writeId(2)), 0);
     assertThat(threads("origin-disk-2")).isPositive();
-    house.ask(RegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", true));
+    house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", true));
     await().untilAsserted(() -> assertThat(threads("origin-disk-2")).isZero());
     await().untilAsserted(() -> assertThat(descriptors("disk-2")).isZero());
     assertFails(NOT_FOUND, () -> house.check("disk-2"), "disk-2");
@@ -320,7 +325,7 @@ class OriginRegistryTest {
   @DisplayName("C3: with fewer healthy origins than min_healthy_backends nothing is written")
   void tooFewHealthyOriginsRefuseWrites() throws Exception {
     house.origin("disk-1").origin("disk-2").start();
-    var pool = house.ask(RegistryContract.CHANGE_POOL, pool(null, null, 3));
+    var pool = house.ask(OriginRegistryContract.CHANGE_POOL, pool(null, null, 3));
     assertThat(pool.minHealthyBackends()).isEqualTo(3);
     var wanted = new Place(1, List.of(), "RoundRobin", 10, 0);
     assertFails(UNAVAILABLE, () -> house.ask(OriginContract.PLACE, wanted), "min_healthy_backends");
@@ -328,7 +333,7 @@ class OriginRegistryTest {
     assertThat(house.ask(OriginContract.PLACE, repair).origins()).hasSize(1);
     assertFails(
         INVALID_REQUEST,
-        () -> house.ask(RegistryContract.CHANGE_POOL, pool("Best", null, null)),
+        () -> house.ask(OriginRegistryContract.CHANGE_POOL, pool("Best", null, null)),
         "Best");
   }
 
@@ -337,10 +342,10 @@ class OriginRegistryTest {
   void theIntervalOfProbesHoldsAtOnce() throws Exception {
     house.origin("disk-1").start();
     var pool =
-        house.ask(RegistryContract.CHANGE_POOL, new ChangePool(null, null, 100L, null, null));
+        house.ask(OriginRegistryContract.CHANGE_POOL, new ChangePool(null, null, 100L, null, null));
     assertThat(pool.healthCheckIntervalMillis()).isEqualTo(100);
     var never = new ChangePool(null, null, Long.MAX_VALUE, null, null);
-    assertFails(INVALID_REQUEST, () -> house.ask(RegistryContract.CHANGE_POOL, never), "24h");
+    assertFails(INVALID_REQUEST, () -> house.ask(OriginRegistryContract.CHANGE_POOL, never), "24h");
     create(local("disk-2"));
     awaitProbes("disk-1");
     awaitProbes("disk-2");
@@ -370,7 +375,7 @@ class OriginRegistryTest {
   @DisplayName("test_pool_stats")
   void thePoolTellsOfAllItsBackends() throws Exception {
     house.origin("disk-1", "capacityBytes", 1000, "costPerGb", 0.023, "reserveBytes", 0).start();
-    var pool = house.ask(RegistryContract.GET_POOL, new GetPool());
+    var pool = house.ask(OriginRegistryContract.GET_POOL, new GetPool());
     assertThat(pool.config().strategy()).isEqualTo("RoundRobin");
     assertThat(pool.config().replicationFactor()).isEqualTo(1);
     assertThat(pool.config().healthCheckIntervalMillis()).isEqualTo(30_000);
@@ -388,7 +393,7 @@ class OriginRegistryTest {
     var shards = ShardFiles.of(ShardFiles.writeId(1));
     house.write("disk-1", shards, 0);
     house.read("disk-1", shards, 0, 0, 100);
-    var view = house.ask(RegistryContract.LIST_VIEWS, new ListViews()).origins().getFirst();
+    var view = house.ask(OriginRegistryContract.LIST_VIEWS, new ListViews()).origins().getFirst();
     assertThat(view.work().writes()).isEqualTo(1);
     assertThat(view.work().bytesWritten()).isEqualTo(shards.file(0).length);
     assertThat(view.work().reads()).isEqualTo(1);
@@ -399,8 +404,9 @@ class OriginRegistryTest {
   @Test
   void anExplanationSaysWhyOfEach() throws Exception {
     house.origin("disk-1", "costPerGb", 0.5).origin("disk-2", "costPerGb", 0.1).start();
-    house.ask(RegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", "start"));
-    var found = house.ask(RegistryContract.EXPLAIN, new Place(1, List.of(), "CostAware", 10, 0));
+    house.ask(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", "start"));
+    var found =
+        house.ask(OriginRegistryContract.EXPLAIN, new Place(1, List.of(), "CostAware", 10, 0));
     assertThat(found.strategy()).isEqualTo("CostAware");
     assertThat(found.refused()).isNull();
     assertThat(found.verdicts())
@@ -412,16 +418,16 @@ class OriginRegistryTest {
   @Test
   @DisplayName("B9: credentials are wrapped, and never told")
   void credentialsAreWrappedAndNeverTold() {
-    var wrapping = new Wrapping(io.kintsugi.format.KeyRing.of(ShardFiles.KEY));
-    var secrets = new Secrets(Map.of("password", "correct horse"));
+    var wrapping = new CredentialCipher(io.kintsugi.format.KeyRing.of(ShardFiles.KEY));
+    var secrets = new OriginCredentials(Map.of("password", "correct horse"));
     assertThat(secrets.toString()).isEqualTo("Secrets[password]");
     assertThat(new CreateOrigin(local("d"), secrets).toString()).doesNotContain("correct horse");
     var wrapped = wrapping.close("nas", secrets);
     assertThat(wrapped).startsWith("w1.").doesNotContain("correct").doesNotContain("horse");
     assertThat(wrapping.close("nas", secrets)).isNotEqualTo(wrapped);
     assertThat(wrapping.open("nas", wrapped)).isEqualTo(secrets);
-    assertThat(wrapping.open("other", wrapped)).isEqualTo(Secrets.NONE);
-    var stranger = new Wrapping(io.kintsugi.format.KeyRing.of(ShardFiles.OTHER_KEY));
-    assertThat(stranger.open("nas", wrapped)).isEqualTo(Secrets.NONE);
+    assertThat(wrapping.open("other", wrapped)).isEqualTo(OriginCredentials.NONE);
+    var stranger = new CredentialCipher(io.kintsugi.format.KeyRing.of(ShardFiles.OTHER_KEY));
+    assertThat(stranger.open("nas", wrapped)).isEqualTo(OriginCredentials.NONE);
   }
 }

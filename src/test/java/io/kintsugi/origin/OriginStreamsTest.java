@@ -1,21 +1,21 @@
 package io.kintsugi.origin;
 
-import static io.kintsugi.kernel.FailureCode.CONFLICT;
-import static io.kintsugi.kernel.FailureCode.INVALID_REQUEST;
-import static io.kintsugi.kernel.FailureCode.NOT_FOUND;
-import static io.kintsugi.kernel.FailureCode.TIMEOUT;
-import static io.kintsugi.kernel.FailureCode.UNAVAILABLE;
+import static io.kintsugi.core.FailureCode.CONFLICT;
+import static io.kintsugi.core.FailureCode.INVALID_REQUEST;
+import static io.kintsugi.core.FailureCode.NOT_FOUND;
+import static io.kintsugi.core.FailureCode.TIMEOUT;
+import static io.kintsugi.core.FailureCode.UNAVAILABLE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.contract.OriginContract;
-import io.kintsugi.contract.OriginContract.ListLeaves;
-import io.kintsugi.driver.Driver;
-import io.kintsugi.driver.Fault;
-import io.kintsugi.format.Marker;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ListLeaves;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.driver.DriverError;
+import io.kintsugi.driver.StorageDriver;
+import io.kintsugi.format.OriginMarker;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
@@ -40,12 +40,12 @@ import org.junit.jupiter.api.io.TempDir;
 class OriginStreamsTest {
   private static final ShardFiles SHARDS = ShardFiles.of(ShardFiles.writeId(1));
 
-  @TempDir Path folder;
+  @TempDir Path directory;
   private House house;
 
   @BeforeEach
   void build(Vertx vertx) throws Exception {
-    house = new House(vertx, folder);
+    house = new House(vertx, directory);
   }
 
   @Test
@@ -76,7 +76,7 @@ class OriginStreamsTest {
   void manyWritersOfOneLeafShareItsFlushes() throws Exception {
     var driver = new FaultyDriver(house.root("disk-1"));
     house.origin("disk-1").start(_ -> driver);
-    int before = driver.folderFlushes.get();
+    int before = driver.directoryFlushes.get();
     var writes = new ArrayList<Future<?>>();
     house.on(() -> {
       for (int i = 0; i < 40; i++) {
@@ -84,7 +84,7 @@ class OriginStreamsTest {
       }
       return Future.all(writes);
     });
-    assertThat(driver.folderFlushes.get() - before).isBetween(2, 40);
+    assertThat(driver.directoryFlushes.get() - before).isBetween(2, 40);
     assertThat(house.extent("disk-1", SHARDS.name(0).leaf(), OriginContract.Depth.DEEP, 0).end())
         .extracting(OriginContract.ExtentEnd::names)
         .isEqualTo(40L);
@@ -108,7 +108,7 @@ class OriginStreamsTest {
   void aFlushThatFailsOnTheWaySpoilsTheShard() throws Exception {
     var driver = new FaultyDriver(house.root("disk-1"));
     house.origin("disk-1").start(_ -> driver);
-    driver.onFileFlush.add(new Fault.Io("shard", "Input/output error"));
+    driver.onFileFlush.add(new DriverError.Io("shard", "Input/output error"));
     var bytes = new byte[3 << 20];
     var life = house.incarnation("disk-1");
     assertFails(
@@ -125,17 +125,17 @@ class OriginStreamsTest {
   void aFolderFlushThatFailsSpoilsAllNamesThatWereMadeBeforeIt() throws Exception {
     var driver = new FaultyDriver(house.root("disk-1"));
     house.origin("disk-1").start(_ -> driver);
-    int before = driver.folderFlushes.get();
+    int before = driver.directoryFlushes.get();
     var held = new CountDownLatch(1);
-    driver.hangOnFolderFlush = held;
-    driver.onFolderFlushes.add(new Fault.Io("objects", "Input/output error"));
+    driver.hangOnDirectoryFlush = held;
+    driver.onDirectoryFlushes.add(new DriverError.Io("objects", "Input/output error"));
     var writes = new ArrayList<Future<?>>();
     house.on(() -> {
       writes.add(house.begin("disk-1", SHARDS, 0));
       writes.add(house.begin("disk-1", SHARDS, 1));
       return Future.succeededFuture(true);
     });
-    await().until(() -> driver.fileFlushes.get() == 2 && driver.folderFlushes.get() > before);
+    await().until(() -> driver.fileFlushes.get() == 2 && driver.directoryFlushes.get() > before);
     // Whoever has flushed his file asks for his folder on the context, in turn.
     house.on(() -> Future.succeededFuture(true));
     held.countDown();
@@ -151,14 +151,14 @@ class OriginStreamsTest {
     var driver = new FaultyDriver(root);
     house.origin("disk-1").start(_ -> driver);
     house.write("disk-1", SHARDS, 0);
-    int before = driver.folderFlushes.get();
-    Files.move(root.resolve("objects"), folder.resolve("taken-away"));
+    int before = driver.directoryFlushes.get();
+    Files.move(root.resolve("objects"), directory.resolve("taken-away"));
     house.check("disk-1");
-    await().until(() -> driver.folderFlushes.get() == before + 1);
+    await().until(() -> driver.directoryFlushes.get() == before + 1);
     house.write("disk-1", SHARDS, 0);
-    assertThat(driver.folderFlushes.get()).as("leaf, and objects").isEqualTo(before + 3);
+    assertThat(driver.directoryFlushes.get()).as("leaf, and objects").isEqualTo(before + 3);
     house.write("disk-1", SHARDS, 1);
-    assertThat(driver.folderFlushes.get()).as("leaf").isEqualTo(before + 4);
+    assertThat(driver.directoryFlushes.get()).as("leaf").isEqualTo(before + 4);
   }
 
   /// Its folder is there as well, for all disks of a store look alike.
@@ -170,7 +170,7 @@ class OriginStreamsTest {
     driver.afterFileFlush =
         () -> {
           try {
-            Files.move(root, folder.resolve("elsewhere"));
+            Files.move(root, directory.resolve("elsewhere"));
             Files.createDirectories(house.path(SHARDS, 0, "disk-1").getParent());
           } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -189,9 +189,9 @@ class OriginStreamsTest {
     driver.afterFileFlush =
         () -> {
           try {
-            var old = Files.move(root, folder.resolve("elsewhere"));
+            var old = Files.move(root, directory.resolve("elsewhere"));
             Files.createDirectories(house.path(SHARDS, 0, "disk-1").getParent());
-            Files.copy(old.resolve(Marker.FILE_NAME), root.resolve(Marker.FILE_NAME));
+            Files.copy(old.resolve(OriginMarker.FILE_NAME), root.resolve(OriginMarker.FILE_NAME));
             assertThat(house.check("disk-1").marker()).isEqualTo("ours");
           } catch (Exception e) {
             throw new IllegalStateException(e);
@@ -249,14 +249,14 @@ class OriginStreamsTest {
   void notFoundIsSaidOnlyUnderAMarkerThatVerifies() throws Exception {
     house.origin("disk-1").start();
     assertFails(NOT_FOUND, () -> house.read("disk-1", SHARDS, 0, 0, 10));
-    Files.delete(house.root("disk-1").resolve(Marker.FILE_NAME));
+    Files.delete(house.root("disk-1").resolve(OriginMarker.FILE_NAME));
     assertFails(UNAVAILABLE, () -> house.read("disk-1", SHARDS, 0, 0, 10));
   }
 
   @Test
   void anOriginThatHangsIsRefusedAtOnceAndStopsNoOther() throws Exception {
     var hung = new FaultyDriver(house.root("disk-1"));
-    Function<Path, Driver> drivers =
+    Function<Path, StorageDriver> drivers =
         root -> root.endsWith("disk-1") ? hung : new FaultyDriver(root);
     var life = house.origin("disk-1").origin("disk-2").with("threads", 2).start(drivers);
     house.write("disk-1", SHARDS, 0);
@@ -310,7 +310,7 @@ class OriginStreamsTest {
   private static void assertFails(FailureCode one, FailureCode other, ThrowingCallable work) {
     assertThatThrownBy(work)
         .isInstanceOfSatisfying(
-            Failure.class, failure -> assertThat(failure.code()).isIn(one, other));
+            KintsugiException.class, failure -> assertThat(failure.code()).isIn(one, other));
   }
 
   private static void assertFails(FailureCode code, ThrowingCallable work) {

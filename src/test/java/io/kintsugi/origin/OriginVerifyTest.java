@@ -1,31 +1,31 @@
 package io.kintsugi.origin;
 
-import static io.kintsugi.contract.Evidence.CORRUPT;
-import static io.kintsugi.contract.Evidence.HEALTHY;
-import static io.kintsugi.contract.Evidence.MISSING;
-import static io.kintsugi.contract.Evidence.STALE;
-import static io.kintsugi.contract.Evidence.UNKNOWN;
-import static io.kintsugi.contract.Evidence.UNREACHABLE;
-import static io.kintsugi.contract.OriginContract.Depth.DEEP;
-import static io.kintsugi.contract.OriginContract.Depth.FORENSIC;
-import static io.kintsugi.contract.OriginContract.Depth.NORMAL;
-import static io.kintsugi.contract.OriginContract.Depth.QUICK;
-import static io.kintsugi.contract.OriginContract.VERIFY_SHARD;
-import static io.kintsugi.kernel.FailureCode.INVALID_REQUEST;
-import static io.kintsugi.kernel.FailureCode.UNAVAILABLE;
+import static io.kintsugi.contract.model.ShardStatus.CORRUPT;
+import static io.kintsugi.contract.model.ShardStatus.HEALTHY;
+import static io.kintsugi.contract.model.ShardStatus.MISSING;
+import static io.kintsugi.contract.model.ShardStatus.STALE;
+import static io.kintsugi.contract.model.ShardStatus.UNKNOWN;
+import static io.kintsugi.contract.model.ShardStatus.UNREACHABLE;
+import static io.kintsugi.contract.origin.OriginContract.Depth.DEEP;
+import static io.kintsugi.contract.origin.OriginContract.Depth.FORENSIC;
+import static io.kintsugi.contract.origin.OriginContract.Depth.NORMAL;
+import static io.kintsugi.contract.origin.OriginContract.Depth.QUICK;
+import static io.kintsugi.contract.origin.OriginContract.VERIFY_SHARD;
+import static io.kintsugi.core.FailureCode.INVALID_REQUEST;
+import static io.kintsugi.core.FailureCode.UNAVAILABLE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.contract.Evidence;
-import io.kintsugi.contract.OriginContract.Depth;
-import io.kintsugi.contract.OriginContract.OriginState;
-import io.kintsugi.contract.OriginContract.ShardFinding;
-import io.kintsugi.contract.OriginContract.VerifyShard;
-import io.kintsugi.driver.Fault;
-import io.kintsugi.format.Block;
-import io.kintsugi.format.Marker;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.OriginContract.Depth;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.ShardFinding;
+import io.kintsugi.contract.origin.OriginContract.VerifyShard;
+import io.kintsugi.driver.DriverError;
+import io.kintsugi.format.OriginMarker;
+import io.kintsugi.format.ShardBlock;
 import io.kintsugi.format.ShardDigest;
-import io.kintsugi.format.Striping;
+import io.kintsugi.format.StripeLayout;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.nio.file.Files;
@@ -49,14 +49,14 @@ class OriginVerifyTest {
   private static final ShardFiles OTHERS = ShardFiles.of(ShardFiles.writeId(2));
   private static final int FOOTER_AT = (int) ShardFiles.footerOffset();
 
-  @TempDir Path folder;
+  @TempDir Path directory;
   private House house;
   private FaultyDriver driver;
   private String deployment = "";
 
   @BeforeEach
   void build(Vertx vertx) throws Exception {
-    house = new House(vertx, folder);
+    house = new House(vertx, directory);
     driver = new FaultyDriver(house.root("disk-1"));
     deployment = house.origin("disk-1").start(_ -> driver);
     house.write("disk-1", SHARDS, 0);
@@ -128,8 +128,8 @@ class OriginVerifyTest {
   void deepFindsBlocksThatChangedPlacesThoughEachIsSound() throws Exception {
     damage(file -> {
       var swapped = file.clone();
-      System.arraycopy(file, 4096, swapped, ShardFiles.blockOffset(1), Striping.BLOCK_BYTES);
-      System.arraycopy(file, ShardFiles.blockOffset(1), swapped, 4096, Striping.BLOCK_BYTES);
+      System.arraycopy(file, 4096, swapped, ShardFiles.blockOffset(1), StripeLayout.BLOCK_BYTES);
+      System.arraycopy(file, ShardFiles.blockOffset(1), swapped, 4096, StripeLayout.BLOCK_BYTES);
       return swapped;
     });
     assertEvidence(HEALTHY, HEALTHY, CORRUPT, CORRUPT);
@@ -140,8 +140,15 @@ class OriginVerifyTest {
     damage(file -> {
       var forged = flip(file, 9000);
       var geometry = ShardFiles.GEOMETRY;
-      Block.encodeHead(
-          forged, 4096, SHARDS.writeId(), 0, geometry.k(), geometry.m(), 0, Striping.PAYLOAD_BYTES);
+      ShardBlock.encodeHead(
+          forged,
+          4096,
+          SHARDS.writeId(),
+          0,
+          geometry.k(),
+          geometry.m(),
+          0,
+          StripeLayout.PAYLOAD_BYTES);
       return forged;
     });
     assertEvidence(HEALTHY, HEALTHY, HEALTHY, CORRUPT);
@@ -170,7 +177,7 @@ class OriginVerifyTest {
 
   @Test
   void anErrorOfTheDiskIsUnreachableAndNeverDamage() throws Exception {
-    driver.onRead = new Fault.Io("x", "Input/output error");
+    driver.onRead = new DriverError.Io("x", "Input/output error");
     assertThat(look(DEEP).evidence()).isEqualTo(UNREACHABLE);
     driver.onRead = null;
     house.checkUntil("disk-1", "healthy");
@@ -199,7 +206,7 @@ class OriginVerifyTest {
   @Test
   @DisplayName("T16: who may open no more files (EMFILE) knows of no damage and of no ill origin")
   void tooManyOpenFilesSayNothingOfAShardNorOfItsOrigin() throws Exception {
-    driver.onRead = new Fault.TooManyFiles("x");
+    driver.onRead = new DriverError.TooManyFiles("x");
     for (var depth : List.of(NORMAL, DEEP, FORENSIC)) {
       assertThat(look(depth).evidence()).isEqualTo(UNREACHABLE);
     }
@@ -220,7 +227,7 @@ class OriginVerifyTest {
   @Test
   @DisplayName("T16: a write that may open no file (EMFILE) is refused, and its origin asked again")
   void aWriteThatMayOpenNoFileLeavesItsOriginWell() throws Exception {
-    driver.onWrite = new Fault.TooManyFiles("x");
+    driver.onWrite = new DriverError.TooManyFiles("x");
     OriginVerticleTest.assertFails(UNAVAILABLE, () -> house.write("disk-1", OTHERS, 0));
     // A probe may have found it well since.
     await()
@@ -235,7 +242,7 @@ class OriginVerifyTest {
   @Test
   void aNameThatIsGoneTogetherWithTheMarkerIsUnreachable() throws Exception {
     Files.delete(file());
-    Files.delete(house.root("disk-1").resolve(Marker.FILE_NAME));
+    Files.delete(house.root("disk-1").resolve(OriginMarker.FILE_NAME));
     assertThat(look(DEEP).evidence()).isEqualTo(UNREACHABLE);
   }
 
@@ -283,13 +290,13 @@ class OriginVerifyTest {
     var extent = house.extent("disk-1", "fff", QUICK, 0);
     assertThat(extent.findings()).isEmpty();
     assertThat(extent.end().markerVerified()).isTrue();
-    Files.delete(house.root("disk-1").resolve(Marker.FILE_NAME));
+    Files.delete(house.root("disk-1").resolve(OriginMarker.FILE_NAME));
     assertThat(house.extent("disk-1", "fff", QUICK, 0).end().markerVerified()).isFalse();
   }
 
   @Test
   void aLeafThatCannotBeListedIsAFailureAndNoEmptyLeaf() {
-    driver.onRead = new Fault.Io("x", "Input/output error");
+    driver.onRead = new DriverError.Io("x", "Input/output error");
     OriginVerticleTest.assertFails(
         UNAVAILABLE, () -> house.extent("disk-1", SHARDS.name(0).leaf(), QUICK, 0));
   }
@@ -320,7 +327,8 @@ class OriginVerifyTest {
     OriginVerticleTest.assertFails(INVALID_REQUEST, () -> house.extent("disk-1", "../", QUICK, 0));
   }
 
-  private void assertEvidence(Evidence quick, Evidence normal, Evidence deep, Evidence forensic)
+  private void assertEvidence(
+      ShardStatus quick, ShardStatus normal, ShardStatus deep, ShardStatus forensic)
       throws Exception {
     assertThat(List.of(look(QUICK), look(NORMAL), look(DEEP), look(FORENSIC)))
         .extracting(ShardFinding::evidence)

@@ -1,25 +1,25 @@
 package io.kintsugi.origin;
 
-import static io.kintsugi.kernel.FailureCode.CONFLICT;
-import static io.kintsugi.kernel.FailureCode.INVALID_REQUEST;
-import static io.kintsugi.kernel.FailureCode.NOT_FOUND;
-import static io.kintsugi.kernel.FailureCode.STORAGE_ERROR;
-import static io.kintsugi.kernel.FailureCode.UNAVAILABLE;
+import static io.kintsugi.core.FailureCode.CONFLICT;
+import static io.kintsugi.core.FailureCode.INVALID_REQUEST;
+import static io.kintsugi.core.FailureCode.NOT_FOUND;
+import static io.kintsugi.core.FailureCode.STORAGE_ERROR;
+import static io.kintsugi.core.FailureCode.UNAVAILABLE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kintsugi.contract.CatalogOriginContract.OriginRow;
-import io.kintsugi.contract.OriginContract;
-import io.kintsugi.contract.OriginContract.ListOrigins;
-import io.kintsugi.contract.OriginContract.OriginRef;
-import io.kintsugi.contract.OriginContract.OriginState;
-import io.kintsugi.contract.OriginContract.Place;
+import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginRef;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Place;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
-import io.kintsugi.driver.Fault;
-import io.kintsugi.driver.LocalDriver;
-import io.kintsugi.format.Marker;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.driver.local.LocalDriver;
+import io.kintsugi.format.OriginMarker;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.nio.file.Files;
@@ -40,12 +40,12 @@ import org.junit.jupiter.api.io.TempDir;
 class OriginVerticleTest {
   private static final ShardFiles SHARDS = ShardFiles.of(ShardFiles.writeId(1));
 
-  @TempDir Path folder;
+  @TempDir Path directory;
   private House house;
 
   @BeforeEach
   void build(Vertx vertx) throws Exception {
-    house = new House(vertx, folder);
+    house = new House(vertx, directory);
   }
 
   @Test
@@ -59,7 +59,7 @@ class OriginVerticleTest {
     assertThat(state.incarnation()).isEqualTo(house.incarnation("disk-1"));
     assertThat(state.totalBytes()).isPositive();
     assertThat(state.latencyP50Millis()).isEqualTo(10);
-    assertThat(house.root("disk-1").resolve(Marker.FILE_NAME)).exists();
+    assertThat(house.root("disk-1").resolve(OriginMarker.FILE_NAME)).exists();
     assertThat(house.changes).extracting(OriginState::id).contains("disk-1");
   }
 
@@ -86,7 +86,7 @@ class OriginVerticleTest {
   void aMarkerThatWasCutShortIsFinishedByTheNextLife() throws Exception {
     var first = house.origin("disk-1").start();
     house.stop(first);
-    var marker = house.root("disk-1").resolve(Marker.FILE_NAME);
+    var marker = house.root("disk-1").resolve(OriginMarker.FILE_NAME);
     var whole = Files.readAllBytes(marker);
     Files.write(marker, Arrays.copyOf(whole, whole.length / 2));
     house.rows.put("disk-1", row("new", house.incarnation("disk-1")));
@@ -112,7 +112,7 @@ class OriginVerticleTest {
           }
         });
     assertThat(house.saves).containsExactly("disk-1 ready");
-    assertThat(flushed).containsExactly(Marker.FILE_NAME);
+    assertThat(flushed).containsExactly(OriginMarker.FILE_NAME);
   }
 
   @Test
@@ -140,23 +140,23 @@ class OriginVerticleTest {
   void anOriginOfAnotherClusterOrIdOrIncarnationIsForeign() throws Exception {
     for (var marker :
         List.of(
-            new Marker("d".repeat(32), "disk-1", "1".repeat(16), 1, House.CREATED),
-            new Marker(House.CLUSTER, "disk-2", "1".repeat(16), 1, House.CREATED),
-            new Marker(House.CLUSTER, "disk-1", "2".repeat(16), 1, House.CREATED))) {
+            new OriginMarker("d".repeat(32), "disk-1", "1".repeat(16), 1, House.CREATED),
+            new OriginMarker(House.CLUSTER, "disk-2", "1".repeat(16), 1, House.CREATED),
+            new OriginMarker(House.CLUSTER, "disk-1", "2".repeat(16), 1, House.CREATED))) {
       house.rows.put("disk-1", row("ready", "1".repeat(16)));
       put(marker.encode(ShardFiles.KEY));
       var deployment = house.origin("disk-1").start();
       assertThat(state("disk-1").marker()).isEqualTo("foreign");
       assertFails(CONFLICT, () -> house.replace("disk-1"));
       house.stop(deployment);
-      house = new House(house.vertx, Files.createTempDirectory(folder, "again"));
+      house = new House(house.vertx, Files.createTempDirectory(directory, "again"));
     }
   }
 
   @Test
   void aKeyThatDoesNotVerifyTheMarkerStopsTheStart() throws Exception {
     house.rows.put("disk-1", row("ready", "1".repeat(16)));
-    var marker = new Marker(House.CLUSTER, "disk-1", "1".repeat(16), 1, House.CREATED);
+    var marker = new OriginMarker(House.CLUSTER, "disk-1", "1".repeat(16), 1, House.CREATED);
     put(marker.encode(ShardFiles.OTHER_KEY));
     house.origin("disk-1");
     assertThatThrownBy(() -> house.start()).hasMessageContaining("key does not verify the marker");
@@ -166,7 +166,7 @@ class OriginVerticleTest {
   void aMarkerThatHasRottenKeepsItsOriginOutAndStopsNoStart() throws Exception {
     house.rows.put("disk-1", row("ready", "1".repeat(16)));
     var marker =
-        new Marker(House.CLUSTER, "disk-1", "1".repeat(16), 1, House.CREATED)
+        new OriginMarker(House.CLUSTER, "disk-1", "1".repeat(16), 1, House.CREATED)
             .encode(ShardFiles.KEY);
     int last = marker.length - 3;
     marker[last] = (byte) (marker[last] == '0' ? '1' : '0');
@@ -178,9 +178,9 @@ class OriginVerticleTest {
 
   @Test
   void withoutAKeyOrACatalogThereIsNoStart() throws Exception {
-    house.origin("disk-1").with("keyFile", folder.resolve("nothing").toString());
+    house.origin("disk-1").with("keyFile", directory.resolve("nothing").toString());
     assertThatThrownBy(() -> house.start()).hasMessageContaining("cluster key");
-    house.with("keyFile", folder.resolve("cluster.key").toString());
+    house.with("keyFile", directory.resolve("cluster.key").toString());
     house.refuseSaves = true;
     assertThatThrownBy(() -> house.start()).hasMessageContaining("not what it was");
   }
@@ -210,7 +210,7 @@ class OriginVerticleTest {
   void anOriginThatLostOnlyItsMarkerKeepsItsFilesWhenReplaced() throws Exception {
     house.origin("disk-1").start();
     house.write("disk-1", SHARDS, 0);
-    Files.delete(house.root("disk-1").resolve(Marker.FILE_NAME));
+    Files.delete(house.root("disk-1").resolve(OriginMarker.FILE_NAME));
     assertThat(house.check("disk-1").marker()).isEqualTo("blank");
     house.replace("disk-1");
     assertThat(house.path(SHARDS, 0, "disk-1")).hasBinaryContent(SHARDS.file(0));
@@ -221,7 +221,7 @@ class OriginVerticleTest {
     var first = house.origin("disk-1").start();
     house.write("disk-1", SHARDS, 0);
     house.stop(first);
-    Files.delete(house.root("disk-1").resolve(Marker.FILE_NAME));
+    Files.delete(house.root("disk-1").resolve(OriginMarker.FILE_NAME));
     house.rows.put("disk-1", row("new", "5".repeat(16)));
     house.start();
     assertThat(state("disk-1").marker()).isEqualTo("foreign");
@@ -235,7 +235,7 @@ class OriginVerticleTest {
     var driver = new FaultyDriver(house.root("disk-1"));
     house.origin("disk-1").start(_ -> driver);
     house.write("disk-1", SHARDS, 0);
-    var disk = folder.resolve("not-mounted");
+    var disk = directory.resolve("not-mounted");
     Files.move(house.root("disk-1"), disk);
     Files.createDirectory(house.root("disk-1"));
     driver.readOnly = true;
@@ -253,11 +253,11 @@ class OriginVerticleTest {
   @Test
   void aStrangeDiskInItsPlaceIsNotReplaced() throws Exception {
     house.origin("disk-1").start();
-    Files.delete(house.root("disk-1").resolve(Marker.FILE_NAME));
+    Files.delete(house.root("disk-1").resolve(OriginMarker.FILE_NAME));
     Files.createFile(house.root("disk-1").resolve("holiday.jpg"));
     assertThatThrownBy(() -> house.replace("disk-1"))
         .isInstanceOfSatisfying(
-            Failure.class,
+            KintsugiException.class,
             failure -> {
               assertThat(failure.code()).isEqualTo(CONFLICT);
               assertThat(failure.detail("hint")).contains("empty folder");
@@ -268,7 +268,7 @@ class OriginVerticleTest {
   void aRootThatVanishesIsNotMadeByAWriteAndComesBackByItself() throws Exception {
     house.origin("disk-1").start();
     house.write("disk-1", SHARDS, 0);
-    var aside = folder.resolve("aside");
+    var aside = directory.resolve("aside");
     Files.move(house.root("disk-1"), aside);
     assertFails(UNAVAILABLE, () -> house.write("disk-1", SHARDS, 1));
     Files.createDirectory(house.root("disk-1"));
@@ -288,7 +288,7 @@ class OriginVerticleTest {
   void aFullOriginTakesNoMoreUntilThereIsRoomAgain() throws Exception {
     var driver = new FaultyDriver(house.root("disk-1"));
     house.origin("disk-1").start(_ -> driver);
-    driver.onWrite = new Fault.Full("x");
+    driver.onWrite = new DriverError.Full("x");
     assertFails(STORAGE_ERROR, () -> house.write("disk-1", SHARDS, 0));
     assertThat(state("disk-1").writable()).isFalse();
     driver.onWrite = null;
@@ -306,7 +306,7 @@ class OriginVerticleTest {
     var driver = new FaultyDriver(house.root("disk-1"));
     house.origin("disk-1").start(_ -> driver);
     house.write("disk-1", SHARDS, 0);
-    driver.onWrite = new Fault.ReadOnly("x");
+    driver.onWrite = new DriverError.ReadOnly("x");
     driver.readOnly = true;
     assertFails(UNAVAILABLE, () -> house.write("disk-1", SHARDS, 1));
     assertThat(house.check("disk-1").writable()).isFalse();
@@ -321,7 +321,7 @@ class OriginVerticleTest {
     var driver = new FaultyDriver(house.root("disk-1"));
     house.origin("disk-1").start(_ -> driver);
     house.write("disk-1", SHARDS, 0);
-    driver.onRead = new Fault.Io("x", "Input/output error");
+    driver.onRead = new DriverError.Io("x", "Input/output error");
     assertFails(UNAVAILABLE, () -> house.read("disk-1", SHARDS, 0, 0, 10));
     assertThat(house.check("disk-1").health()).isEqualTo("unhealthy");
     assertThat(place(1, List.of()).origins()).isEmpty();
@@ -377,7 +377,7 @@ class OriginVerticleTest {
 
   private void put(byte[] marker) throws Exception {
     Files.createDirectory(house.root("disk-1"));
-    Files.write(house.root("disk-1").resolve(Marker.FILE_NAME), marker);
+    Files.write(house.root("disk-1").resolve(OriginMarker.FILE_NAME), marker);
   }
 
   private static void wipe(Path root) throws Exception {
@@ -393,6 +393,6 @@ class OriginVerticleTest {
   static void assertFails(FailureCode code, ThrowingCallable work) {
     assertThatThrownBy(work)
         .isInstanceOfSatisfying(
-            Failure.class, failure -> assertThat(failure.code()).isEqualTo(code));
+            KintsugiException.class, failure -> assertThat(failure.code()).isEqualTo(code));
   }
 }

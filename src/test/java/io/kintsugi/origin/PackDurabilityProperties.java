@@ -2,11 +2,11 @@ package io.kintsugi.origin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.OriginContract.RecordsWritten;
-import io.kintsugi.contract.OriginContract.ShardRecord;
-import io.kintsugi.driver.LocalDriver;
-import io.kintsugi.format.Geometry;
-import io.kintsugi.kernel.Failure;
+import io.kintsugi.contract.origin.OriginContract.RecordsWritten;
+import io.kintsugi.contract.origin.OriginContract.ShardRecord;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.driver.local.LocalDriver;
+import io.kintsugi.format.ErasureGeometry;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
@@ -25,14 +25,14 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// then, byte for byte (F2).
 @ExtendWith(VertxExtension.class)
 class PackDurabilityProperties {
-  private static final int QUESTIONS = 40;
+  private static final int REQUESTS = 40;
   private static final int NO_LAST_STEP = Integer.MAX_VALUE;
 
   /// A disk that fails now and then is turned to again at once, or hardly anything would be tried.
   private static final JsonObject FORGIVING =
       new JsonObject().put("local", new JsonObject().put("calmMillis", 1).put("calmMaxMillis", 1));
 
-  @TempDir Path folder;
+  @TempDir Path directory;
   private int acknowledged;
   private int failed;
 
@@ -68,18 +68,18 @@ class PackDurabilityProperties {
 
   private UnreliableDriver unreliable(Random random, double failureShare, int lastStep) {
     return new UnreliableDriver(
-        new LocalDriver(folder.resolve("disk-1")), random, failureShare, lastStep);
+        new LocalDriver(directory.resolve("disk-1")), random, failureShare, lastStep);
   }
 
   /// Enrolment flushes folders too, and must not fail.
   private int stepsOfAStart() throws Exception {
     var driver =
         new UnreliableDriver(
-            new LocalDriver(folder.resolve("other/disk-1")), new Random(0), 0, NO_LAST_STEP);
+            new LocalDriver(directory.resolve("other/disk-1")), new Random(0), 0, NO_LAST_STEP);
     // Whoever keeps rows for one house would answer another's questions on the same bus.
     var apart = Vertx.vertx();
     try {
-      var house = new House(apart, Files.createDirectory(folder.resolve("other")));
+      var house = new House(apart, Files.createDirectory(directory.resolve("other")));
       house.stop(house.origin("disk-1").start(_ -> driver));
       return driver.steps();
     } finally {
@@ -88,43 +88,44 @@ class PackDurabilityProperties {
   }
 
   private House started(Vertx vertx, UnreliableDriver driver) throws Exception {
-    var house = new House(vertx, folder).with("health", FORGIVING).origin("disk-1");
+    var house = new House(vertx, directory).with("health", FORGIVING).origin("disk-1");
     house.start(_ -> driver);
     return house;
   }
 
   private void tryAll(House house, UnreliableDriver driver, Random random) throws Exception {
     int counter = 1;
-    for (int round = 0; round < QUESTIONS / 4; round++) {
+    for (int round = 0; round < REQUESTS / 4; round++) {
       var asked = new ArrayList<List<ShardFiles>>();
-      var answers = new ArrayList<Future<RecordsWritten>>();
+      var responses = new ArrayList<Future<RecordsWritten>>();
       for (int i = 0; i < 4; i++) {
         var shards = new ArrayList<ShardFiles>();
         for (int n = random.nextInt(3); n >= 0; n--) {
           shards.add(
               ShardFiles.of(
                   ShardFiles.writeId(counter++),
-                  new Geometry(1, 1),
+                  new ErasureGeometry(1, 1),
                   random.nextInt(random.nextInt(8) == 0 ? 1_500_000 : 3000)));
         }
         asked.add(shards);
         var records = shards.stream().map(s -> s.record(0)).toArray(ShardRecord[]::new);
-        answers.add(house.on(() -> Future.succeededFuture(house.beginRecords("disk-1", records))));
+        responses.add(
+            house.on(() -> Future.succeededFuture(house.beginRecords("disk-1", records))));
       }
       for (int i = 0; i < 4; i++) {
-        judge(driver, asked.get(i), answers.get(i));
+        judge(driver, asked.get(i), responses.get(i));
       }
       house.check("disk-1");
     }
   }
 
   private void judge(
-      UnreliableDriver driver, List<ShardFiles> shards, Future<RecordsWritten> answer)
+      UnreliableDriver driver, List<ShardFiles> shards, Future<RecordsWritten> response)
       throws Exception {
     RecordsWritten written;
     try {
-      written = House.await(answer);
-    } catch (Failure refused) {
+      written = House.await(response);
+    } catch (KintsugiException refused) {
       failed += shards.size();
       return;
     }

@@ -1,27 +1,27 @@
 package io.kintsugi.origin;
 
-import io.kintsugi.contract.CatalogOriginContract.OriginRow;
-import io.kintsugi.contract.CatalogPolicyContract;
-import io.kintsugi.contract.CatalogPolicyContract.PolicyRow;
-import io.kintsugi.contract.CatalogPolicyContract.PolicyRows;
-import io.kintsugi.contract.CatalogPolicyContract.SavePolicyRow;
-import io.kintsugi.contract.CatalogRegistryContract;
-import io.kintsugi.contract.CatalogRegistryContract.DefinitionRow;
-import io.kintsugi.contract.CatalogRegistryContract.Definitions;
-import io.kintsugi.contract.CatalogRegistryContract.Drain;
-import io.kintsugi.contract.CatalogRegistryContract.Drains;
-import io.kintsugi.contract.CatalogRegistryContract.DropOrigin;
-import io.kintsugi.contract.CatalogRegistryContract.ForcedWord;
-import io.kintsugi.contract.CatalogRegistryContract.OriginDropped;
-import io.kintsugi.contract.CatalogRegistryContract.OriginUsage;
-import io.kintsugi.contract.CatalogRegistryContract.SaveDefinition;
-import io.kintsugi.contract.CatalogRegistryContract.SaveDrain;
-import io.kintsugi.contract.CatalogRegistryContract.Usages;
-import io.kintsugi.contract.Done;
-import io.kintsugi.contract.RegistryContract.Usage;
-import io.kintsugi.kernel.Bus;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.catalog.CatalogPolicyContract;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRows;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
+import io.kintsugi.contract.catalog.CatalogRegistryContract;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.Definitions;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.Drain;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.Drains;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DropOrigin;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.ForcedWord;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginDropped;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginUsage;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.Usages;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.OriginRegistryContract.Usage;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.List;
@@ -42,28 +42,28 @@ final class PlayedRegistry {
     this.rows = rows;
   }
 
-  void answer(Bus bus) {
-    bus.answer(
+  void answer(MessageBus bus) {
+    bus.handle(
         CatalogRegistryContract.LIST_DEFINITIONS,
         _ ->
             Future.succeededFuture(
                 new Definitions(List.copyOf(new TreeMap<>(definitions).values()))));
-    bus.answer(CatalogRegistryContract.SAVE_DEFINITION, this::save);
-    bus.answer(CatalogRegistryContract.DROP_ORIGIN, this::drop);
-    bus.answer(CatalogRegistryContract.LIST_DRAINS, _ -> Future.succeededFuture(drains()));
-    bus.answer(CatalogRegistryContract.SAVE_DRAIN, this::save);
-    bus.answer(
+    bus.handle(CatalogRegistryContract.SAVE_DEFINITION, this::save);
+    bus.handle(CatalogRegistryContract.DROP_ORIGIN, this::drop);
+    bus.handle(CatalogRegistryContract.LIST_DRAINS, _ -> Future.succeededFuture(drains()));
+    bus.handle(CatalogRegistryContract.SAVE_DRAIN, this::save);
+    bus.handle(
         CatalogRegistryContract.GET_FORCED_HEALTH,
         q ->
             Future.succeededFuture(
                 forced.getOrDefault(q.originId(), new ForcedWord(q.originId(), null, null))));
-    bus.answer(
+    bus.handle(
         CatalogRegistryContract.SAVE_FORCED_HEALTH,
         word -> {
           forced.put(word.originId(), word);
-          return Future.succeededFuture(new Done());
+          return Future.succeededFuture(new EmptyResponse());
         });
-    bus.answer(
+    bus.handle(
         CatalogRegistryContract.COUNT_USAGE,
         _ ->
             Future.succeededFuture(
@@ -71,10 +71,10 @@ final class PlayedRegistry {
                     usages.entrySet().stream()
                         .map(e -> new OriginUsage(e.getKey(), e.getValue()))
                         .toList())));
-    bus.answer(
+    bus.handle(
         CatalogPolicyContract.LIST_POLICY_ROWS,
         _ -> Future.succeededFuture(new PolicyRows(List.copyOf(policies.values()))));
-    bus.answer(CatalogPolicyContract.SAVE_POLICY_ROW, this::save);
+    bus.handle(CatalogPolicyContract.SAVE_POLICY_ROW, this::save);
   }
 
   private Drains drains() {
@@ -87,7 +87,8 @@ final class PlayedRegistry {
     long version = old == null ? 0 : old.version();
     var row = rows.get(id);
     if (version != wanted.replaces() || (row != null && row.state().equals("removed"))) {
-      return Future.failedFuture(Failure.of(FailureCode.CONFLICT, "was removed, or changed"));
+      return Future.failedFuture(
+          KintsugiException.of(FailureCode.CONFLICT, "was removed, or changed"));
     }
     var saved = new DefinitionRow(wanted.definition(), wanted.wrappedSecrets(), version + 1);
     definitions.put(id, saved);
@@ -99,7 +100,8 @@ final class PlayedRegistry {
     long segments = usages.getOrDefault(id, Usage.NONE).segments();
     if (segments > 0 && !wanted.force()) {
       return Future.failedFuture(
-          Failure.of(FailureCode.CONFLICT, segments + " segments", "segments", "" + segments));
+          KintsugiException.of(
+              FailureCode.CONFLICT, segments + " segments", "segments", "" + segments));
     }
     definitions.remove(id);
     drains.remove(id);

@@ -1,11 +1,11 @@
 package io.kintsugi.origin;
 
-import io.kintsugi.contract.CatalogContract;
-import io.kintsugi.contract.CatalogContract.Session;
-import io.kintsugi.contract.Done;
-import io.kintsugi.kernel.Bus;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Session;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
 import java.util.HexFormat;
 import java.util.List;
@@ -21,20 +21,20 @@ final class Sessions {
   /// Every session counts as closed by somebody else from now on.
   volatile boolean lost;
 
-  void answer(Bus bus) {
-    bus.answer(CatalogContract.OPEN_SESSION, _ -> open());
-    bus.answer(CatalogContract.RENEW_SESSION, question -> renew(question.sessionId()));
-    bus.answer(
+  void answer(MessageBus bus) {
+    bus.handle(CatalogContract.OPEN_SESSION, _ -> open());
+    bus.handle(CatalogContract.RENEW_SESSION, request -> renew(request.sessionId()));
+    bus.handle(
         CatalogContract.CLOSE_SESSION,
-        question -> {
-          closed.add(question.sessionId());
-          return Future.succeededFuture(new Done());
+        request -> {
+          closed.add(request.sessionId());
+          return Future.succeededFuture(new EmptyResponse());
         });
   }
 
   private Future<Session> open() {
     if (refuse) {
-      return Future.failedFuture(Failure.of(FailureCode.UNAVAILABLE, "no catalog now"));
+      return Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, "no catalog now"));
     }
     var id = HexFormat.of().toHexDigits(0xabcdef0000000000L + opened.size());
     opened.add(id);
@@ -43,7 +43,7 @@ final class Sessions {
 
   private Future<Session> renew(String id) {
     return lost
-        ? Future.failedFuture(Failure.of(FailureCode.CONFLICT, "closed by somebody"))
+        ? Future.failedFuture(KintsugiException.of(FailureCode.CONFLICT, "closed by somebody"))
         : Future.succeededFuture(new Session(id, leaseMillis));
   }
 }

@@ -1,18 +1,18 @@
 package io.kintsugi.origin;
 
-import io.kintsugi.contract.OriginContract.ShardRecord;
-import io.kintsugi.format.Block;
+import io.kintsugi.contract.origin.OriginContract.ShardRecord;
+import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.format.ClusterKey;
-import io.kintsugi.format.Footer;
-import io.kintsugi.format.Geometry;
-import io.kintsugi.format.ManifestDraft;
-import io.kintsugi.format.Names.ShardName;
+import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.PackRecord;
+import io.kintsugi.format.PartialManifest;
+import io.kintsugi.format.ShardBlock;
 import io.kintsugi.format.ShardDigest;
+import io.kintsugi.format.ShardFooter;
 import io.kintsugi.format.ShardHeader;
-import io.kintsugi.format.Striping;
+import io.kintsugi.format.StoragePaths.ShardName;
+import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.kernel.Payload;
 import java.io.ByteArrayOutputStream;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -21,21 +21,21 @@ import java.util.List;
 import java.util.Random;
 
 /// Shards as bytes. What they code does not matter to an origin, so the payloads are noise.
-record ShardFiles(WriteId writeId, List<byte[]> files) {
+public record ShardFiles(WriteId writeId, List<byte[]> files) {
   static final ClusterKey KEY = ClusterKey.parse("ab".repeat(32));
   static final ClusterKey OTHER_KEY = ClusterKey.parse("cd".repeat(32));
-  static final Geometry GEOMETRY = new Geometry(2, 1);
+  static final ErasureGeometry GEOMETRY = new ErasureGeometry(2, 1);
 
   /// Two full stripes and a short one.
-  static final long SEGMENT_BYTES = 2L * 2 * Striping.PAYLOAD_BYTES + 1001;
+  static final long SEGMENT_BYTES = 2L * 2 * StripeLayout.PAYLOAD_BYTES + 1001;
 
   private static final WriteId ATTEMPT = new WriteId(0x77, 1);
 
-  static WriteId writeId(long counter) {
+  public static WriteId writeId(long counter) {
     return new WriteId(0x0123456789abcdefL, counter);
   }
 
-  static ShardFiles of(WriteId writeId) {
+  public static ShardFiles of(WriteId writeId) {
     return of(writeId, KEY);
   }
 
@@ -43,21 +43,22 @@ record ShardFiles(WriteId writeId, List<byte[]> files) {
     return of(writeId, key, GEOMETRY, SEGMENT_BYTES);
   }
 
-  static ShardFiles of(WriteId writeId, Geometry geometry, long segmentBytes) {
+  public static ShardFiles of(WriteId writeId, ErasureGeometry geometry, long segmentBytes) {
     return of(writeId, KEY, geometry, segmentBytes);
   }
 
-  static ShardFiles of(WriteId writeId, ClusterKey key, Geometry geometry, long segmentBytes) {
+  static ShardFiles of(
+      WriteId writeId, ClusterKey key, ErasureGeometry geometry, long segmentBytes) {
     var draft =
-        new ManifestDraft(
+        new PartialManifest(
             writeId,
             "photos",
             "a.jpg",
             "v1",
             null,
-            ManifestDraft.Segment.only(segmentBytes),
+            PartialManifest.Segment.only(segmentBytes),
             Instant.parse("2026-03-01T12:34:56.789Z"),
-            ManifestDraft.Attributes.NONE,
+            PartialManifest.Attributes.NONE,
             geometry);
     var bodies = new ArrayList<byte[]>();
     var sums = new ArrayList<String>();
@@ -68,7 +69,8 @@ record ShardFiles(WriteId writeId, List<byte[]> files) {
       bodies.add(body);
       sums.add(digest.finish());
     }
-    var footer = Footer.encode(draft.seal("d41d8cd98f00b204e9800998ecf8427e", null, sums), key);
+    var footer =
+        ShardFooter.encode(draft.seal("d41d8cd98f00b204e9800998ecf8427e", null, sums), key);
     var files = new ArrayList<byte[]>();
     for (int index = 0; index < geometry.n(); index++) {
       var file = new ByteArrayOutputStream();
@@ -80,15 +82,15 @@ record ShardFiles(WriteId writeId, List<byte[]> files) {
     return new ShardFiles(writeId, List.copyOf(files));
   }
 
-  private static byte[] blocks(ManifestDraft draft, int index) {
+  private static byte[] blocks(PartialManifest draft, int index) {
     var random = new Random(draft.writeId().counter() * 31 + index);
     var out = new ByteArrayOutputStream();
     for (int block = 0; block < draft.striping().stripes(); block++) {
       var bytes = new byte[draft.striping().blockBytes(block)];
       random.nextBytes(bytes);
-      int payload = bytes.length - Striping.HEAD_BYTES;
+      int payload = bytes.length - StripeLayout.HEAD_BYTES;
       var geometry = draft.geometry();
-      Block.encodeHead(
+      ShardBlock.encodeHead(
           bytes, 0, draft.writeId(), index, geometry.k(), geometry.m(), block, payload);
       out.writeBytes(bytes);
     }
@@ -96,29 +98,29 @@ record ShardFiles(WriteId writeId, List<byte[]> files) {
   }
 
   static int blockOffset(int block) {
-    return Striping.FILE_HEADER_BYTES + block * Striping.BLOCK_BYTES;
+    return StripeLayout.FILE_HEADER_BYTES + block * StripeLayout.BLOCK_BYTES;
   }
 
   static long footerOffset() {
-    return new Striping(GEOMETRY, SEGMENT_BYTES).footerOffset();
+    return new StripeLayout(GEOMETRY, SEGMENT_BYTES).footerOffset();
   }
 
-  byte[] file(int index) {
+  public byte[] file(int index) {
     return files.get(index).clone();
   }
 
   /// The shard as it lies in a pack.
-  byte[] packed(int index) {
+  public byte[] packed(int index) {
     var file = files.get(index);
     var record = new byte[file.length - PackRecord.GAP_BYTES];
     System.arraycopy(file, 0, record, 0, ShardHeader.BYTES);
     int rest = record.length - ShardHeader.BYTES;
-    System.arraycopy(file, Striping.FILE_HEADER_BYTES, record, ShardHeader.BYTES, rest);
+    System.arraycopy(file, StripeLayout.FILE_HEADER_BYTES, record, ShardHeader.BYTES, rest);
     return record;
   }
 
   ShardRecord record(int index) {
-    return new ShardRecord(name(index).path(), Payload.of(packed(index)));
+    return new ShardRecord(name(index).path(), InlineBytes.of(packed(index)));
   }
 
   /// Of its footer, as the catalog has it.

@@ -1,8 +1,8 @@
 package io.kintsugi.origin;
 
-import io.kintsugi.driver.Driver;
+import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
-import io.kintsugi.driver.Fault;
+import io.kintsugi.driver.StorageDriver;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -20,8 +20,8 @@ final class UnreliableDriver extends ForwardingDriver {
   private final int lastStep;
   private int steps;
   private final Map<String, Image> packs = new HashMap<>();
-  private boolean folderMade;
-  private boolean folderKept;
+  private boolean directoryMade;
+  private boolean directoryKept;
 
   /// One pack: what was written since the last flush, and what would survive.
   private static final class Image {
@@ -30,7 +30,7 @@ final class UnreliableDriver extends ForwardingDriver {
     private boolean nameKept;
   }
 
-  UnreliableDriver(Driver real, Random random, double failureShare, int lastStep) {
+  UnreliableDriver(StorageDriver real, Random random, double failureShare, int lastStep) {
     super(real);
     this.random = random;
     this.failureShare = failureShare;
@@ -40,7 +40,7 @@ final class UnreliableDriver extends ForwardingDriver {
   /// Whether these bytes would be found there after a loss of power.
   synchronized boolean survives(String pack, long offset, byte[] bytes) {
     var image = packs.get(pack);
-    if (image == null || !image.nameKept || !folderKept) {
+    if (image == null || !image.nameKept || !directoryKept) {
       return false;
     }
     var found = new byte[bytes.length];
@@ -58,7 +58,7 @@ final class UnreliableDriver extends ForwardingDriver {
   private void step(String name) throws DriverException {
     steps++;
     if (steps > lastStep || random.nextDouble() < failureShare) {
-      throw new DriverException(new Fault.Io(name, "Input/output error"));
+      throw new DriverException(new DriverError.Io(name, "Input/output error"));
     }
   }
 
@@ -66,7 +66,7 @@ final class UnreliableDriver extends ForwardingDriver {
   public synchronized Appending createAppending(String name) throws DriverException {
     step(name);
     var file = super.createAppending(name);
-    folderMade = true;
+    directoryMade = true;
     var image = new Image();
     packs.put(name, image);
     return new Appending() {
@@ -100,14 +100,14 @@ final class UnreliableDriver extends ForwardingDriver {
   }
 
   @Override
-  public synchronized void flushFolder(String folder) throws DriverException {
-    step(folder);
-    super.flushFolder(folder);
-    if (folder.equals("packs")) {
+  public synchronized void flushDirectory(String directory) throws DriverException {
+    step(directory);
+    super.flushDirectory(directory);
+    if (directory.equals("packs")) {
       packs.values().forEach(image -> image.nameKept = true);
     }
-    if (folder.isEmpty() && folderMade) {
-      folderKept = true;
+    if (directory.isEmpty() && directoryMade) {
+      directoryKept = true;
     }
   }
 

@@ -3,11 +3,11 @@ package io.kintsugi.origin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kintsugi.contract.OriginDefinition;
-import io.kintsugi.contract.RegistryContract;
-import io.kintsugi.contract.RegistryContract.CreateOrigin;
-import io.kintsugi.contract.Secrets;
-import io.kintsugi.format.Marker;
+import io.kintsugi.contract.origin.OriginCredentials;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
+import io.kintsugi.format.OriginMarker;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.nio.file.Files;
@@ -22,18 +22,18 @@ import org.junit.jupiter.api.io.TempDir;
 /// key is wrong.
 @ExtendWith(VertxExtension.class)
 class WrongKeyTest {
-  @TempDir Path folder;
+  @TempDir Path directory;
   private House house;
 
   @BeforeEach
   void build(Vertx vertx) throws Exception {
-    house = new House(vertx, folder);
+    house = new House(vertx, directory);
   }
 
   @Test
   void oneDigitThatRottedInOneMarkerKeepsNoNodeFromStarting() throws Exception {
     house.stop(house.origin("disk-1").origin("disk-2").start());
-    var marker = house.root("disk-2").resolve(Marker.FILE_NAME);
+    var marker = house.root("disk-2").resolve(OriginMarker.FILE_NAME);
     var text = Files.readString(marker);
     int digit = text.length() - 3;
     var other = text.charAt(digit) == '0' ? "1" : "0";
@@ -52,12 +52,12 @@ class WrongKeyTest {
   void theWrongKeyStopsTheStartAlsoWhereNoOriginStandsInTheConfiguration() throws Exception {
     var running = house.start();
     house.ask(
-        RegistryContract.CREATE_ORIGIN,
+        OriginRegistryContract.CREATE_ORIGIN,
         new CreateOrigin(
             OriginDefinition.of("late", "local", Map.of("path", house.root("late").toString())),
-            Secrets.NONE));
+            OriginCredentials.NONE));
     house.stop(running);
-    Files.writeString(folder.resolve("cluster.key"), ShardFiles.OTHER_KEY.revealHex() + "\n");
+    Files.writeString(directory.resolve("cluster.key"), ShardFiles.OTHER_KEY.revealHex() + "\n");
 
     assertThatThrownBy(() -> house.start())
         .hasMessageContaining("key does not verify the marker")

@@ -3,15 +3,6 @@ package io.kintsugi.policy;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import io.kintsugi.contract.CatalogHealContract;
-import io.kintsugi.contract.CatalogHealContract.RemapPriorities;
-import io.kintsugi.contract.CatalogOriginContract;
-import io.kintsugi.contract.CatalogOriginContract.Cluster;
-import io.kintsugi.contract.CatalogPolicyContract;
-import io.kintsugi.contract.CatalogPolicyContract.PolicyRow;
-import io.kintsugi.contract.CatalogPolicyContract.PolicyRows;
-import io.kintsugi.contract.CatalogPolicyContract.SavePolicyRow;
-import io.kintsugi.contract.Done;
 import io.kintsugi.contract.PolicyContract;
 import io.kintsugi.contract.PolicyContract.ChangeHealPolicy;
 import io.kintsugi.contract.PolicyContract.ChangeScanPolicy;
@@ -19,12 +10,21 @@ import io.kintsugi.contract.PolicyContract.GetPolicies;
 import io.kintsugi.contract.PolicyContract.Policies;
 import io.kintsugi.contract.PolicyContract.StartSystem;
 import io.kintsugi.contract.PolicyContract.StopSystem;
-import io.kintsugi.contract.Priority;
-import io.kintsugi.kernel.Bus;
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
-import io.kintsugi.kernel.VertxWorld;
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogHealContract.RemapPriorities;
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
+import io.kintsugi.contract.catalog.CatalogPolicyContract;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRows;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
@@ -51,40 +51,40 @@ class PolicyVerticleTest {
   private final Map<String, PolicyRow> rows = new ConcurrentHashMap<>();
   private final BlockingQueue<Policies> published = new ArrayBlockingQueue<>(100);
   private final BlockingQueue<RemapPriorities> remapped = new ArrayBlockingQueue<>(100);
-  private volatile @Nullable Failure saving;
+  private volatile @Nullable KintsugiException saving;
   private final Vertx vertx = Vertx.vertx();
-  private final Bus bus = VertxWorld.of(vertx, new JsonObject()).bus();
+  private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
 
   @BeforeEach
   void begin() {
-    bus.answer(
+    bus.handle(
         CatalogOriginContract.GET_CLUSTER,
         _ ->
             Future.succeededFuture(new Cluster("0123456789abcdef".repeat(2), Instant.EPOCH, true)));
-    bus.answer(
+    bus.handle(
         CatalogPolicyContract.LIST_POLICY_ROWS,
         _ -> Future.succeededFuture(new PolicyRows(List.copyOf(rows.values()))));
-    bus.answer(CatalogPolicyContract.SAVE_POLICY_ROW, this::save);
-    bus.answer(
+    bus.handle(CatalogPolicyContract.SAVE_POLICY_ROW, this::save);
+    bus.handle(
         CatalogHealContract.REMAP_PRIORITIES,
-        wish -> {
-          remapped.add(wish);
-          return Future.succeededFuture(new Done());
+        request -> {
+          remapped.add(request);
+          return Future.succeededFuture(new EmptyResponse());
         });
-    bus.listen(PolicyContract.POLICIES_CHANGED, published::add);
+    bus.subscribe(PolicyContract.POLICIES_CHANGED, published::add);
   }
 
-  private Future<PolicyRow> save(SavePolicyRow wish) {
+  private Future<PolicyRow> save(SavePolicyRow request) {
     var failure = saving;
     if (failure != null) {
       return Future.failedFuture(failure);
     }
-    var old = rows.get(wish.name());
-    if ((old == null ? 0 : old.version()) != wish.replaces()) {
-      return Future.failedFuture(Failure.of(FailureCode.CONFLICT, "the row moved on"));
+    var old = rows.get(request.name());
+    if ((old == null ? 0 : old.version()) != request.replaces()) {
+      return Future.failedFuture(KintsugiException.of(FailureCode.CONFLICT, "the row moved on"));
     }
-    var row = new PolicyRow(wish.name(), wish.json(), wish.replaces() + 1);
-    rows.put(wish.name(), row);
+    var row = new PolicyRow(request.name(), request.json(), request.replaces() + 1);
+    rows.put(request.name(), row);
     return Future.succeededFuture(row);
   }
 
@@ -92,16 +92,16 @@ class PolicyVerticleTest {
     return vertx.deployVerticle(new PolicyVerticle()).await();
   }
 
-  private <Q extends Record> Policies ask(Call<Q, Policies> call, Q question) {
-    return bus.ask(call, question).await();
+  private <Q extends Record> Policies ask(RpcMethod<Q, Policies> call, Q request) {
+    return bus.request(call, request).await();
   }
 
   private Policies now() {
     return ask(PolicyContract.GET_POLICIES, new GetPolicies());
   }
 
-  private <Q extends Record> Failure refused(Call<Q, Policies> call, Q question) {
-    return Failure.from(catchThrowable(() -> ask(call, question)));
+  private <Q extends Record> KintsugiException refused(RpcMethod<Q, Policies> call, Q request) {
+    return KintsugiException.from(catchThrowable(() -> ask(call, request)));
   }
 
   private static ChangeScanPolicy interval(@Nullable Long ifVersion, long millis) {
@@ -225,7 +225,7 @@ class PolicyVerticleTest {
   @Test
   void whatCouldNotBeSavedIsNotApplied() {
     deploy();
-    saving = Failure.of(FailureCode.UNAVAILABLE, "the database is away");
+    saving = KintsugiException.of(FailureCode.UNAVAILABLE, "the database is away");
     var failure = refused(PolicyContract.CHANGE_SCAN_POLICY, interval(null, 43_200_000));
     assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
     saving = null;
@@ -237,7 +237,7 @@ class PolicyVerticleTest {
     deploy();
     var changes =
         java.util.stream.IntStream.range(0, 20)
-            .mapToObj(_ -> bus.ask(PolicyContract.CHANGE_SCAN_POLICY, NOTHING))
+            .mapToObj(_ -> bus.request(PolicyContract.CHANGE_SCAN_POLICY, NOTHING))
             .toList();
     Future.all(changes).await();
     assertThat(now().scan().version()).isEqualTo(21);

@@ -15,11 +15,11 @@ import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
 /// A program that calls the edge.
-final class Client implements AutoCloseable {
+public final class Client implements AutoCloseable {
   private final HttpClient http;
   private final int port;
 
-  Client(int port) {
+  public Client(int port) {
     this(port, HttpClient.Version.HTTP_1_1);
   }
 
@@ -29,32 +29,32 @@ final class Client implements AutoCloseable {
   }
 
   /// Speaks HTTP/2, to which its first request leads over.
-  static Client http2(int port) {
+  public static Client http2(int port) {
     var client = new Client(port, HttpClient.Version.HTTP_2);
     client.get("/livez");
     return client;
   }
 
   /// What came back.
-  record Answer(int status, HttpResponse<String> response) {
-    JsonObject json() {
+  public record Answer(int status, HttpResponse<String> response) {
+    public JsonObject json() {
       return new JsonObject(response.body());
     }
 
-    JsonObject data() {
+    public JsonObject data() {
       return json().getJsonObject("data");
     }
 
-    @Nullable String header(String name) {
+    public @Nullable String header(String name) {
       return response.headers().firstValue(name).orElse(null);
     }
   }
 
-  Answer get(String path) {
+  public Answer get(String path) {
     return call("GET", path, null);
   }
 
-  Answer call(String method, String path, @Nullable String body, String... headers) {
+  public Answer call(String method, String path, @Nullable String body, String... headers) {
     var request = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + path));
     if (body == null) {
       request.method(method, BodyPublishers.noBody());

@@ -10,7 +10,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// The OpenAPI document, and whether an answer is as it says.
-final class Described {
+public final class Described {
   private final JsonObject document;
 
   Described(JsonObject document) {
@@ -36,7 +36,7 @@ final class Described {
         .getJsonObject(method.toLowerCase(java.util.Locale.ROOT));
   }
 
-  void holds(String method, String path, int status, JsonObject body) {
+  public void holds(String method, String path, int status, JsonObject body) {
     var responses = operation(method, path).getJsonObject("responses");
     var response =
         responses.getJsonObject(Integer.toString(status), responses.getJsonObject("default"));

@@ -1,40 +1,15 @@
 package io.kintsugi.rest;
 
-import io.kintsugi.contract.AbsenceContract;
-import io.kintsugi.contract.AbsenceContract.AbsenceReport;
-import io.kintsugi.contract.AbsenceContract.AbsentOrigin;
 import io.kintsugi.contract.CacheContract;
-import io.kintsugi.contract.CatalogContract;
-import io.kintsugi.contract.CatalogContract.Bucket;
-import io.kintsugi.contract.CatalogContract.BucketStanding;
-import io.kintsugi.contract.CatalogContract.Buckets;
-import io.kintsugi.contract.CatalogContract.Standing;
-import io.kintsugi.contract.CatalogDeedContract;
-import io.kintsugi.contract.CatalogHealContract.ActiveHeal;
-import io.kintsugi.contract.CatalogHealContract.ActiveHeals;
-import io.kintsugi.contract.CatalogHealContract.HealRequest;
-import io.kintsugi.contract.CatalogHealContract.HealRequests;
-import io.kintsugi.contract.CatalogHealContract.HealResult;
-import io.kintsugi.contract.CatalogHealContract.Validation;
-import io.kintsugi.contract.CatalogOriginContract;
-import io.kintsugi.contract.CatalogOriginContract.Cluster;
-import io.kintsugi.contract.CatalogScanContract;
-import io.kintsugi.contract.CatalogScanContract.Issue;
-import io.kintsugi.contract.CatalogScanContract.Issues;
-import io.kintsugi.contract.CollectContract;
-import io.kintsugi.contract.CollectContract.BrakeMoved;
-import io.kintsugi.contract.CollectContract.Collection;
-import io.kintsugi.contract.CollectContract.Compaction;
-import io.kintsugi.contract.CollectContract.OriginCollection;
-import io.kintsugi.contract.Done;
-import io.kintsugi.contract.FilesContract;
-import io.kintsugi.contract.FilesContract.FileStamp;
+import io.kintsugi.contract.GcContract;
+import io.kintsugi.contract.GcContract.BrakeMoved;
+import io.kintsugi.contract.GcContract.Collection;
+import io.kintsugi.contract.GcContract.Compaction;
+import io.kintsugi.contract.GcContract.OriginCollection;
 import io.kintsugi.contract.HealContract;
-import io.kintsugi.contract.IssueType;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.JournalView;
 import io.kintsugi.contract.JournalContract.RebuildView;
-import io.kintsugi.contract.Layout;
 import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.MemberContract.LogLevels;
 import io.kintsugi.contract.MemberContract.Node;
@@ -43,42 +18,19 @@ import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.MetricValue;
 import io.kintsugi.contract.MetricsContract.MetricValues;
 import io.kintsugi.contract.MetricsContract.Scraped;
-import io.kintsugi.contract.OriginContract;
-import io.kintsugi.contract.OriginContract.OriginState;
-import io.kintsugi.contract.OriginContract.Origins;
-import io.kintsugi.contract.OriginDefinition;
-import io.kintsugi.contract.OriginHealthContract;
-import io.kintsugi.contract.OriginHealthContract.Breaker;
-import io.kintsugi.contract.OriginHealthContract.HealthError;
-import io.kintsugi.contract.OriginHealthContract.OriginHealth;
-import io.kintsugi.contract.OriginHealthContract.Probes;
-import io.kintsugi.contract.OriginHealthContract.Transition;
+import io.kintsugi.contract.OutageContract;
+import io.kintsugi.contract.OutageContract.AbsenceReport;
+import io.kintsugi.contract.OutageContract.AbsentOrigin;
 import io.kintsugi.contract.PolicyContract;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.PolicyContract.Policies;
 import io.kintsugi.contract.PolicyContract.ScanPolicy;
 import io.kintsugi.contract.PolicyContract.SystemState;
-import io.kintsugi.contract.PoolConfig;
-import io.kintsugi.contract.Priority;
-import io.kintsugi.contract.RegistryContract;
-import io.kintsugi.contract.RegistryContract.DrainView;
-import io.kintsugi.contract.RegistryContract.Explanation;
-import io.kintsugi.contract.RegistryContract.OriginRemoved;
-import io.kintsugi.contract.RegistryContract.OriginView;
-import io.kintsugi.contract.RegistryContract.OriginViews;
-import io.kintsugi.contract.RegistryContract.PoolView;
-import io.kintsugi.contract.RegistryContract.RebalanceView;
-import io.kintsugi.contract.RegistryContract.Usage;
-import io.kintsugi.contract.RegistryContract.Verdict;
-import io.kintsugi.contract.RegistryContract.Work;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.Progress;
 import io.kintsugi.contract.ScanContract.ScanList;
 import io.kintsugi.contract.ScanContract.ScanStarted;
 import io.kintsugi.contract.ScanContract.ScanStatus;
-import io.kintsugi.contract.Severity;
-import io.kintsugi.contract.Subsystem;
-import io.kintsugi.contract.TreeCareContract;
 import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.TreeContract.Copy;
 import io.kintsugi.contract.TreeContract.Entry;
@@ -88,10 +40,58 @@ import io.kintsugi.contract.TreeContract.Silent;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeContract.Trees;
+import io.kintsugi.contract.TreeMaintenanceContract;
 import io.kintsugi.contract.TreeWriteContract;
-import io.kintsugi.kernel.Bus;
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.Failure;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.BucketStanding;
+import io.kintsugi.contract.catalog.CatalogContract.Buckets;
+import io.kintsugi.contract.catalog.CatalogContract.Standing;
+import io.kintsugi.contract.catalog.CatalogHealContract.ActiveHeal;
+import io.kintsugi.contract.catalog.CatalogHealContract.ActiveHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealRequests;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
+import io.kintsugi.contract.catalog.CatalogHealContract.Validation;
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
+import io.kintsugi.contract.catalog.CatalogScanContract;
+import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
+import io.kintsugi.contract.catalog.CatalogScanContract.Issues;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.IssueType;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.Severity;
+import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Origins;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginHealthContract;
+import io.kintsugi.contract.origin.OriginHealthContract.Breaker;
+import io.kintsugi.contract.origin.OriginHealthContract.HealthError;
+import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
+import io.kintsugi.contract.origin.OriginHealthContract.Probes;
+import io.kintsugi.contract.origin.OriginHealthContract.Transition;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.DrainView;
+import io.kintsugi.contract.origin.OriginRegistryContract.Explanation;
+import io.kintsugi.contract.origin.OriginRegistryContract.OriginRemoved;
+import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
+import io.kintsugi.contract.origin.OriginRegistryContract.OriginViews;
+import io.kintsugi.contract.origin.OriginRegistryContract.PoolView;
+import io.kintsugi.contract.origin.OriginRegistryContract.RebalanceView;
+import io.kintsugi.contract.origin.OriginRegistryContract.Usage;
+import io.kintsugi.contract.origin.OriginRegistryContract.Verdict;
+import io.kintsugi.contract.origin.OriginRegistryContract.Work;
+import io.kintsugi.contract.origin.PoolConfig;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Instant;
@@ -104,9 +104,9 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// Plays everybody the edge asks, with the seed's figures; each can be made to fail or fall silent.
-final class Neighbours {
+public final class Neighbours {
   static final Instant AT = Instant.parse("2024-01-15T10:30:00.250Z");
-  static final OriginState DISK = origin("disk-1", "healthy", "ours");
+  public static final OriginState DISK = origin("disk-1", "healthy", "ours");
   private static final DrainView DRAIN = new DrainView("disk-1", "running", AT, 12, 3_400, 5, 600);
   private static final RebalanceView REBALANCE =
       new RebalanceView("running", null, AT, 3, 900, Map.of("disk-1", 0.25));
@@ -123,13 +123,13 @@ final class Neighbours {
       new Tree("photos", List.of(new Source("nas", "photos", 10)), "priority", AT, 2);
   private static final Instant LATER = Instant.parse("2024-01-15T11:46:00Z");
 
-  private final Bus bus;
+  private final MessageBus bus;
   private final Map<String, Record> asked = new ConcurrentHashMap<>();
-  private final Map<String, Failure> failing = new ConcurrentHashMap<>();
+  private final Map<String, KintsugiException> failing = new ConcurrentHashMap<>();
   private final Map<String, Record> instead = new ConcurrentHashMap<>();
   private final Set<String> silent = ConcurrentHashMap.newKeySet();
 
-  Neighbours(Bus bus) {
+  Neighbours(MessageBus bus) {
     this.bus = bus;
     system();
     scans();
@@ -144,32 +144,33 @@ final class Neighbours {
     silent.clear();
   }
 
-  void fail(Call<?, ?> call, Failure failure) {
+  public void fail(RpcMethod<?, ?> call, KintsugiException failure) {
     failing.put(call.address(), failure);
   }
 
-  <A extends Record> void answer(Call<?, A> call, A answer) {
-    instead.put(call.address(), answer);
+  public <A extends Record> void answer(RpcMethod<?, A> call, A response) {
+    instead.put(call.address(), response);
   }
 
-  void silence(Call<?, ?> call) {
+  public void silence(RpcMethod<?, ?> call) {
     silent.add(call.address());
   }
 
-  <Q extends Record> Q asked(Call<Q, ?> call) {
-    return call.question()
+  public <Q extends Record> Q asked(RpcMethod<Q, ?> call) {
+    return call.requestType()
         .cast(Objects.requireNonNull(asked.get(call.address()), call.address() + " not asked"));
   }
 
-  boolean wasAsked(Call<?, ?> call) {
+  public boolean wasAsked(RpcMethod<?, ?> call) {
     return asked.containsKey(call.address());
   }
 
-  private <Q extends Record, A extends Record> void play(Call<Q, A> call, Function<Q, A> answer) {
-    bus.answer(
+  private <Q extends Record, A extends Record> void play(
+      RpcMethod<Q, A> call, Function<Q, A> response) {
+    bus.handle(
         call,
-        question -> {
-          asked.put(call.address(), question);
+        request -> {
+          asked.put(call.address(), request);
           if (silent.contains(call.address())) {
             return Promise.<A>promise().future();
           }
@@ -179,7 +180,7 @@ final class Neighbours {
           }
           var other = instead.get(call.address());
           return Future.succeededFuture(
-              other == null ? answer.apply(question) : call.answer().cast(other));
+              other == null ? response.apply(request) : call.responseType().cast(other));
         });
   }
 
@@ -189,14 +190,14 @@ final class Neighbours {
     play(PolicyContract.CHANGE_HEAL_POLICY, _ -> policies("Running"));
     play(PolicyContract.START_SYSTEM, _ -> policies("Running"));
     play(PolicyContract.STOP_SYSTEM, _ -> policies("Stopped"));
-    play(ScanContract.STATUS, _ -> new Subsystem("scanner", "Scanning", AT, null));
-    play(HealContract.STATUS, _ -> new Subsystem("heal", "Idle", AT, null));
-    play(TreeCareContract.STATUS, _ -> new Subsystem("trees", "Idle", AT, null));
-    play(TreeCareContract.GET_TREE_CARE, _ -> TreeCares.ALL);
-    play(TreeCareContract.VERIFY_TREE, _ -> TreeCares.ALL);
-    play(CollectContract.STATUS, _ -> new Subsystem("collect", "Idle", AT, null));
-    play(MetricsContract.STATUS, _ -> new Subsystem("metrics", "Running", AT, null));
-    play(JournalContract.STATUS, _ -> new Subsystem("journal", "Running", AT, null));
+    play(ScanContract.STATUS, _ -> new SubsystemStatus("scanner", "Scanning", AT, null));
+    play(HealContract.STATUS, _ -> new SubsystemStatus("heal", "Idle", AT, null));
+    play(TreeMaintenanceContract.STATUS, _ -> new SubsystemStatus("trees", "Idle", AT, null));
+    play(TreeMaintenanceContract.GET_TREE_CARE, _ -> TreeCares.ALL);
+    play(TreeMaintenanceContract.VERIFY_TREE, _ -> TreeCares.ALL);
+    play(GcContract.STATUS, _ -> new SubsystemStatus("collect", "Idle", AT, null));
+    play(MetricsContract.STATUS, _ -> new SubsystemStatus("metrics", "Running", AT, null));
+    play(JournalContract.STATUS, _ -> new SubsystemStatus("journal", "Running", AT, null));
     play(JournalContract.GET_JOURNAL, _ -> journal());
     play(JournalContract.START_REBUILD, _ -> journal());
     play(CatalogOriginContract.GET_CLUSTER, _ -> new Cluster("ab".repeat(16), AT, false));
@@ -241,7 +242,7 @@ final class Neighbours {
           "NO_SPARE_DOMAIN: 12 segments wait",
           LATER);
 
-  static Policies policies(String status) {
+  public static Policies policies(String status) {
     return new Policies(
         new ScanPolicy(3, "Normal", 43_200_000, 0.1, 100, 4, true, List.of("critical-data")),
         new HealPolicy(
@@ -413,16 +414,23 @@ final class Neighbours {
     play(CatalogContract.GET_BUCKET, _ -> bucket());
     play(CatalogContract.CHANGE_BUCKET, _ -> bucket());
     play(CatalogContract.CREATE_BUCKET, _ -> bucket());
-    play(CatalogContract.DELETE_BUCKET, _ -> new Done());
+    play(CatalogContract.DELETE_BUCKET, _ -> new EmptyResponse());
     var standing =
         new BucketStanding(
-            "user-uploads", new Layout(6, 2), 10, 1_000, 1, Map.of("1", 1L, "2", 9L), null, null);
+            "user-uploads",
+            new ErasureLayout(6, 2),
+            10,
+            1_000,
+            1,
+            Map.of("1", 1L, "2", 9L),
+            null,
+            null);
     play(CatalogContract.GET_STANDING, _ -> new Standing(List.of(standing), 10, 1_000, AT));
-    play(AbsenceContract.GET_ABSENCES, _ -> AWAY);
-    play(AbsenceContract.SET_LOST, _ -> AWAY);
+    play(OutageContract.GET_ABSENCES, _ -> AWAY);
+    play(OutageContract.SET_LOST, _ -> AWAY);
     play(OriginContract.LIST_ORIGINS, _ -> new Origins(List.of(DISK)));
     play(
-        FilesContract.LIST_FILE_ORIGINS,
+        OriginFileReadContract.LIST_FILE_ORIGINS,
         _ -> new Origins(List.of(origin("nas", "healthy", "ours"))));
     trees();
     registry();
@@ -447,24 +455,24 @@ final class Neighbours {
                     8,
                     null,
                     new Compaction(9, 10, "packs/0000000000000001-1", 11, 12))));
-    play(CollectContract.GET_COLLECTION, _ -> collection);
-    play(CollectContract.RUN_COLLECTION, _ -> collection);
-    play(CollectContract.REVIEW_BRAKE, question -> new BrakeMoved(question.originId(), null));
+    play(GcContract.GET_COLLECTION, _ -> collection);
+    play(GcContract.RUN_COLLECTION, _ -> collection);
+    play(GcContract.REVIEW_BRAKE, request -> new BrakeMoved(request.originId(), null));
     play(OriginContract.REPLACE_ORIGIN, _ -> DISK);
     play(OriginHealthContract.GET_ORIGIN_HEALTH, _ -> health(null));
-    play(OriginHealthContract.FORCE_HEALTH, wish -> health(wish.until()));
+    play(OriginHealthContract.FORCE_HEALTH, request -> health(request.until()));
   }
 
-  static Bucket bucket() {
+  public static Bucket bucket() {
     return new Bucket(
-        "user-uploads", new Layout(6, 2), "critical", "RoundRobin", "degrade", null, AT, 7);
+        "user-uploads", new ErasureLayout(6, 2), "critical", "RoundRobin", "degrade", null, AT, 7);
   }
 
   private void trees() {
     play(TreeContract.LIST_TREES, _ -> new Trees(List.of(TREE)));
     play(TreeContract.GET_TREE, _ -> TREE);
     play(TreeContract.PUT_TREE, _ -> TREE);
-    play(TreeContract.DELETE_TREE, _ -> new Done());
+    play(TreeContract.DELETE_TREE, _ -> new EmptyResponse());
     var stamp = new FileStamp(9, AT, "1-2");
     var copies =
         List.of(
@@ -476,13 +484,13 @@ final class Neighbours {
         TreeContract.LIST_ENTRIES,
         _ -> new EntryPage(List.of(entry), List.of("b/"), "b/", false, silent));
     play(TreeContract.FIND_ENTRY, _ -> new FoundEntry(entry, true, List.of()));
-    var place = new CatalogDeedContract.Place("box", "a.jpg", false, null, false);
+    var place = new CatalogWriteIntentContract.Place("box", "a.jpg", false, null, false);
     play(
         TreeWriteContract.LIST_PENDING,
         _ ->
-            new CatalogDeedContract.Deeds(
+            new CatalogWriteIntentContract.Deeds(
                 List.of(
-                    new CatalogDeedContract.Deed(
+                    new CatalogWriteIntentContract.Deed(
                         "0".repeat(32),
                         "photos",
                         "a.jpg",
@@ -497,17 +505,18 @@ final class Neighbours {
   }
 
   private void registry() {
-    play(RegistryContract.LIST_VIEWS, _ -> new OriginViews(List.of(VIEW)));
-    play(RegistryContract.CREATE_ORIGIN, _ -> VIEW);
-    play(RegistryContract.CHANGE_ORIGIN, _ -> VIEW);
-    play(RegistryContract.REMOVE_ORIGIN, q -> new OriginRemoved(q.originId(), 0));
-    play(RegistryContract.DRAIN_ORIGIN, _ -> DRAIN);
-    play(RegistryContract.REBALANCE, _ -> REBALANCE);
+    play(OriginRegistryContract.LIST_VIEWS, _ -> new OriginViews(List.of(VIEW)));
+    play(OriginRegistryContract.CREATE_ORIGIN, _ -> VIEW);
+    play(OriginRegistryContract.CHANGE_ORIGIN, _ -> VIEW);
+    play(OriginRegistryContract.REMOVE_ORIGIN, q -> new OriginRemoved(q.originId(), 0));
+    play(OriginRegistryContract.DRAIN_ORIGIN, _ -> DRAIN);
+    play(OriginRegistryContract.REBALANCE, _ -> REBALANCE);
     play(
-        RegistryContract.GET_POOL, _ -> new PoolView(PoolConfig.DEFAULT, List.of(VIEW), REBALANCE));
-    play(RegistryContract.CHANGE_POOL, _ -> PoolConfig.DEFAULT);
+        OriginRegistryContract.GET_POOL,
+        _ -> new PoolView(PoolConfig.DEFAULT, List.of(VIEW), REBALANCE));
+    play(OriginRegistryContract.CHANGE_POOL, _ -> PoolConfig.DEFAULT);
     play(
-        RegistryContract.EXPLAIN,
+        OriginRegistryContract.EXPLAIN,
         _ ->
             new Explanation(
                 "CostAware", List.of(new Verdict("disk-1", 0, "chosen", "cost_per_gb 0.5")), null));
@@ -535,7 +544,7 @@ final class Neighbours {
         List.of(new Breaker("read", "open", 16, 17, 18, 19, 20, AT)));
   }
 
-  static OriginState origin(String id, String health, String marker) {
+  public static OriginState origin(String id, String health, String marker) {
     return new OriginState(
         id,
         "local",

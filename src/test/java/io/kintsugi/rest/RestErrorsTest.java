@@ -3,14 +3,14 @@ package io.kintsugi.rest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
 
-import io.kintsugi.contract.CatalogContract;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.PolicyContract;
 import io.kintsugi.contract.ScanContract;
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.json.JsonObject;
 import java.net.http.HttpClient;
 import java.util.Map;
@@ -55,7 +55,7 @@ class RestErrorsTest extends RestHouse {
     return arguments(method, path, failure, status, code);
   }
 
-  private static final Map<String, Call<?, ?>> BEHIND =
+  private static final Map<String, RpcMethod<?, ?>> BEHIND =
       Map.of(
           "GET /api/v1/buckets/b", CatalogContract.GET_BUCKET,
           "DELETE /api/v1/buckets/b", CatalogContract.DELETE_BUCKET,
@@ -70,19 +70,19 @@ class RestErrorsTest extends RestHouse {
   void everyCodeOfANeighbour(
       String method, String path, FailureCode failure, int status, String code) {
     var call = Objects.requireNonNull(BEHIND.get(method + " " + path));
-    neighbours.fail(call, Failure.of(failure, "as it was said", "what", "thing"));
-    var answer = client.call(method, path, BODIES.get(method + " " + path));
-    refused(answer, status, code);
+    neighbours.fail(call, KintsugiException.of(failure, "as it was said", "what", "thing"));
+    var response = client.call(method, path, BODIES.get(method + " " + path));
+    refused(response, status, code);
   }
 
-  private void refused(Client.Answer answer, int status, String code) {
-    assertThat(answer.status()).as(answer.response().body()).isEqualTo(status);
-    described.holds("GET", "/livez", 599, answer.json());
-    assertThat(answer.json().getString("code")).isEqualTo(code);
-    assertThat(answer.json().getString("message"))
+  private void refused(Client.Answer response, int status, String code) {
+    assertThat(response.status()).as(response.response().body()).isEqualTo(status);
+    described.holds("GET", "/livez", 599, response.json());
+    assertThat(response.json().getString("code")).isEqualTo(code);
+    assertThat(response.json().getString("message"))
         .isNotBlank()
         .doesNotContain("Exception", ".java");
-    assertThat(answer.header("X-Request-Id")).matches("[0-9a-f]{16}");
+    assertThat(response.header("X-Request-Id")).matches("[0-9a-f]{16}");
   }
 
   static Stream<Arguments> badRequests() {
@@ -182,9 +182,9 @@ class RestErrorsTest extends RestHouse {
       assertThat(raw("GET " + path, "localhost", "")).contains(" 400 ", code, said);
       return;
     }
-    var answer = client.call(method, path, body);
-    refused(answer, status, code);
-    assertThat(answer.json().getString("message")).contains(said);
+    var response = client.call(method, path, body);
+    refused(response, status, code);
+    assertThat(response.json().getString("message")).contains(said);
   }
 
   @Test
@@ -206,38 +206,38 @@ class RestErrorsTest extends RestHouse {
 
   @Test
   void aBodyThatIsTooLargeIsRefused() {
-    var answer = tooLarge(client);
-    assertThat(answer.header("Connection")).isEqualTo("close");
+    var response = tooLarge(client);
+    assertThat(response.header("Connection")).isEqualTo("close");
   }
 
   @Test
   @DisplayName("by HTTP/2 the stream ends, without the header that is malformed there")
   void aBodyThatIsTooLargeIsRefusedByHttp2() {
     try (var second = Client.http2(port)) {
-      var answer = tooLarge(second);
-      assertThat(answer.response().version()).isEqualTo(HttpClient.Version.HTTP_2);
-      assertThat(answer.header("Connection")).isNull();
+      var response = tooLarge(second);
+      assertThat(response.response().version()).isEqualTo(HttpClient.Version.HTTP_2);
+      assertThat(response.header("Connection")).isNull();
     }
   }
 
   private Client.Answer tooLarge(Client from) {
     var body = "{\"bucket\":\"" + "x".repeat(1 << 20) + "\"}";
-    var answer = from.call("POST", "/admin/heal/request", body);
-    refused(answer, 413, "INVALID_REQUEST");
-    assertThat(answer.json().getString("message")).contains("1048576");
-    return answer;
+    var response = from.call("POST", "/admin/heal/request", body);
+    refused(response, 413, "INVALID_REQUEST");
+    assertThat(response.json().getString("message")).contains("1048576");
+    return response;
   }
 
   @Test
   void aBodyThatDoesNotSayItIsJsonIsRefusedWithAHint() {
-    var answer =
+    var response =
         client.call(
             "POST",
             "/admin/heal/request",
             "{}",
             "Content-Type",
             "application/x-www-form-urlencoded");
-    refused(answer, 415, "INVALID_REQUEST");
-    assertThat(answer.json().getString("message")).contains("Content-Type: application/json");
+    refused(response, 415, "INVALID_REQUEST");
+    assertThat(response.json().getString("message")).contains("Content-Type: application/json");
   }
 }

@@ -1,6 +1,6 @@
 package io.kintsugi.rest;
 
-import io.kintsugi.kernel.VertxWorld;
+import io.kintsugi.core.VertxEnvironment;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonArray;
@@ -16,8 +16,8 @@ import org.junit.jupiter.api.Timeout;
 /// The REST edge alone, its neighbours played over the bus, and a program that calls it.
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(60)
-abstract class RestHouse {
-  static final JsonObject ANY_PORT =
+public abstract class RestHouse {
+  public static final JsonObject ANY_PORT =
       new JsonObject()
           .put("hosts", new JsonArray().add("127.0.0.1").add("::1"))
           .put("port", 0)
@@ -34,21 +34,22 @@ abstract class RestHouse {
           "POST /admin/scan/start", "{\"strategy\":{\"type\":\"Full\"}}",
           "POST /api/v1/origins/{id}/health", "{\"state\":\"healthy\",\"for\":\"1m\"}");
 
-  final Vertx vertx = Vertx.vertx();
-  final Neighbours neighbours = new Neighbours(VertxWorld.of(vertx, new JsonObject()).bus());
-  Client client = new Client(0);
-  Described described = new Described(new JsonObject());
-  int port;
+  public final Vertx vertx = Vertx.vertx();
+  public final Neighbours neighbours =
+      new Neighbours(VertxEnvironment.of(vertx, new JsonObject()).bus());
+  public Client client = new Client(0);
+  public Described described = new Described(new JsonObject());
+  public int port;
 
   @BeforeAll
-  void deploy() {
+  public void deploy() {
     vertx.deployVerticle(new RestVerticle(), new DeploymentOptions().setConfig(ANY_PORT)).await();
     port = announcedPort();
     client = new Client(port);
     described = new Described(client.get("/openapi.json").json());
   }
 
-  int announcedPort() {
+  public int announcedPort() {
     return Objects.requireNonNull(
         vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").get("rest"));
   }

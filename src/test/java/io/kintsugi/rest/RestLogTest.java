@@ -2,12 +2,12 @@ package io.kintsugi.rest;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogContract;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.ScanContract;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
-import io.kintsugi.kernel.LogLines;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.LogLines;
 import io.vertx.ext.web.RoutingContext;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
@@ -20,21 +20,22 @@ class RestLogTest extends RestHouse {
   @CsvSource({"UNAVAILABLE,503", "STORAGE_ERROR,507", "INTERNAL_ERROR,500"})
   @DisplayName("F10: the line of a failed PUT names bucket, code and trace")
   void theLineOfAFailedPutNamesWhatFailed(FailureCode code, int status) {
-    neighbours.fail(CatalogContract.CHANGE_BUCKET, Failure.of(code, "as ordered"));
-    try (var log = LogLines.of(Edge.class)) {
-      var answer = client.call("PUT", "/api/v1/buckets/photos", "{}");
-      assertThat(answer.status()).isEqualTo(status);
+    neighbours.fail(CatalogContract.CHANGE_BUCKET, KintsugiException.of(code, "as ordered"));
+    try (var log = LogLines.of(RestRequestPipeline.class)) {
+      var response = client.call("PUT", "/api/v1/buckets/photos", "{}");
+      assertThat(response.status()).isEqualTo(status);
       var line = log.only("request failed method=PUT path=/api/v1/buckets/photos");
       assertThat(line.getString("bucket")).isEqualTo("photos");
       assertThat(line.getString("code")).isEqualTo(code.name());
-      assertThat(line.getString("trace")).isEqualTo(answer.header("X-Request-Id"));
+      assertThat(line.getString("trace")).isEqualTo(response.header("X-Request-Id"));
     }
   }
 
   @Test
   void theLineOfAFailedHealRequestNamesTheObject() {
-    neighbours.fail(HealContract.REQUEST_HEAL, Failure.of(FailureCode.UNAVAILABLE, "gone"));
-    try (var log = LogLines.of(Edge.class)) {
+    neighbours.fail(
+        HealContract.REQUEST_HEAL, KintsugiException.of(FailureCode.UNAVAILABLE, "gone"));
+    try (var log = LogLines.of(RestRequestPipeline.class)) {
       client.call("POST", "/admin/heal/request", "{\"bucket\":\"photos\",\"object\":\"a/b\"}");
       var line = log.only("request failed method=POST");
       assertThat(line.getString("bucket")).isEqualTo("photos");
@@ -45,8 +46,8 @@ class RestLogTest extends RestHouse {
 
   @Test
   void theLineOfAFailedLookAtATaskNamesTheTask() {
-    neighbours.fail(ScanContract.GET_SCAN, Failure.of(FailureCode.TIMEOUT, "late"));
-    try (var log = LogLines.of(Edge.class)) {
+    neighbours.fail(ScanContract.GET_SCAN, KintsugiException.of(FailureCode.TIMEOUT, "late"));
+    try (var log = LogLines.of(RestRequestPipeline.class)) {
       client.get("/admin/scan/scan-7/status");
       assertThat(log.only("request failed").getString("task")).isEqualTo("scan-7");
     }
@@ -54,7 +55,7 @@ class RestLogTest extends RestHouse {
 
   @Test
   void whatTheCallerDidWrongIsNotLogged() {
-    try (var log = LogLines.of(Edge.class)) {
+    try (var log = LogLines.of(RestRequestPipeline.class)) {
       client.call("PUT", "/api/v1/buckets/photos", "{\"colour\":1}");
       assertThat(log.all()).isEmpty();
     }

@@ -4,8 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.kintsugi.contract.ScanContract;
-import io.kintsugi.kernel.LogLines;
-import io.kintsugi.kernel.VertxWorld;
+import io.kintsugi.core.LogLines;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.rest.resource.StaticPageResource;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.json.JsonObject;
 import java.net.InetAddress;
@@ -87,18 +88,18 @@ class RestVerticleTest extends RestHouse {
 
   @Test
   void headIsAnsweredWithoutABody() {
-    var answer = client.call("HEAD", "/livez", null);
-    assertThat(answer.status()).isEqualTo(200);
-    assertThat(answer.response().body()).isEmpty();
+    var response = client.call("HEAD", "/livez", null);
+    assertThat(response.status()).isEqualTo(200);
+    assertThat(response.response().body()).isEmpty();
   }
 
   @Test
   @DisplayName("F4: every served route is described, and every described one is served")
   void theDocumentAndTheRoutesAreTheSame() {
-    var world = VertxWorld.of(vertx, new JsonObject());
-    var pages = Pages.load(vertx, "0.1.0").await();
+    var env = VertxEnvironment.of(vertx, new JsonObject());
+    var pages = StaticPageResource.load(vertx, "0.1.0").await();
     var served = new HashSet<String>();
-    RestVerticle.routes(world, "0.1.0", pages)
+    RestVerticle.routes(env, "0.1.0", pages)
         .forEach(route -> served.add(route.method() + " " + route.path()));
     assertThat(described.operations()).isEqualTo(served);
   }
@@ -123,12 +124,12 @@ class RestVerticleTest extends RestHouse {
             default -> BODIES.getOrDefault(operation, "{}");
           };
       boolean writes = List.of("PUT", "POST", "PATCH").contains(method);
-      var answer = client.call(method, path, writes ? body : null);
+      var response = client.call(method, path, writes ? body : null);
       int status = operation.equals("POST /api/v1/origins") ? 201 : 200;
-      assertThat(answer.status()).as(operation).isEqualTo(status);
-      var type = Objects.requireNonNull(answer.header("content-type"));
+      assertThat(response.status()).as(operation).isEqualTo(status);
+      var type = Objects.requireNonNull(response.header("content-type"));
       if (type.equals("application/json")) {
-        described.holds(method, template, status, answer.json());
+        described.holds(method, template, status, response.json());
       }
     }
   }

@@ -3,9 +3,9 @@ package io.kintsugi.rest;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.HealContract;
-import io.kintsugi.contract.Priority;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.StartScan;
+import io.kintsugi.contract.model.Priority;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;
@@ -16,7 +16,7 @@ class TaskCallsTest extends RestHouse {
   @Test
   @DisplayName("A3: scan/start takes the seed's strategy")
   void scanStart() {
-    var answer =
+    var response =
         client.call(
             "POST",
             "/admin/scan/start",
@@ -26,7 +26,7 @@ class TaskCallsTest extends RestHouse {
                         "include_system_objects": false, "max_objects": 1000000}},
              "priority": "High"}
             """);
-    assertThat(answer.data().getMap())
+    assertThat(response.data().getMap())
         .containsEntry("scan_id", "scan-12345")
         .containsEntry("status", "Started")
         .containsEntry("estimated_duration", "2h30m")
@@ -88,13 +88,13 @@ class TaskCallsTest extends RestHouse {
   @DisplayName("A3: a scan that could not look everywhere says so; unknown is never healthy")
   void aScanThatCouldNotLookEverywhereSaysSo() {
     neighbours.answer(ScanContract.GET_SCAN, Neighbours.incomplete());
-    var answer = client.get("/admin/scan/scan-9/status");
-    described.holds("GET", "/admin/scan/{id}/status", 200, answer.json());
-    assertThat(answer.data().getString("status")).isEqualTo("Completed");
-    assertThat(answer.data().getBoolean("complete")).isFalse();
-    assertThat(answer.data().getJsonArray("unreachable_origins"))
+    var response = client.get("/admin/scan/scan-9/status");
+    described.holds("GET", "/admin/scan/{id}/status", 200, response.json());
+    assertThat(response.data().getString("status")).isEqualTo("Completed");
+    assertThat(response.data().getBoolean("complete")).isFalse();
+    assertThat(response.data().getJsonArray("unreachable_origins"))
         .containsExactly("disk-3", "disk-4");
-    assertThat(answer.data().getString("warning"))
+    assertThat(response.data().getString("warning"))
         .isEqualTo(
             "12 shards could not be judged on disk-3, disk-4; whether they are sound is unknown");
     assertThat(client.get("/admin/scan").data().getJsonArray("scans").getJsonObject(0).getMap())
@@ -105,7 +105,7 @@ class TaskCallsTest extends RestHouse {
   @Test
   @DisplayName("A5: heal/request takes the seed's body and answers as the seed shows")
   void healRequest() {
-    var answer =
+    var response =
         client.call(
             "POST",
             "/admin/heal/request",
@@ -113,7 +113,7 @@ class TaskCallsTest extends RestHouse {
             {"bucket": "user-uploads", "object": "photos/IMG_001.jpg", "version_id": null,
              "priority": "High", "mode": "OnDemand", "max_retries": 3}
             """);
-    assertThat(answer.data())
+    assertThat(response.data())
         .isEqualTo(
             new JsonObject()
                 .put("heal_request_id", "heal-67890")

@@ -1,12 +1,12 @@
 package io.kintsugi.rest;
 
-import io.kintsugi.contract.FilesContract.FileStamp;
-import io.kintsugi.contract.FilesContract.UnreadPath;
-import io.kintsugi.contract.TreeCareContract.Damage;
-import io.kintsugi.contract.TreeCareContract.Mirroring;
-import io.kintsugi.contract.TreeCareContract.SourceVerified;
-import io.kintsugi.contract.TreeCareContract.TreeCare;
-import io.kintsugi.contract.TreeCareContract.Verification;
+import io.kintsugi.contract.TreeMaintenanceContract.Damage;
+import io.kintsugi.contract.TreeMaintenanceContract.Mirroring;
+import io.kintsugi.contract.TreeMaintenanceContract.SourceVerified;
+import io.kintsugi.contract.TreeMaintenanceContract.TreeCare;
+import io.kintsugi.contract.TreeMaintenanceContract.Verification;
+import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.UnreadPath;
 import java.time.Instant;
 import java.util.List;
 

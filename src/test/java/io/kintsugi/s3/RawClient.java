@@ -1,5 +1,8 @@
 package io.kintsugi.s3;
 
+import io.kintsugi.s3.auth.S3Credentials;
+import io.kintsugi.s3.auth.SigV4Signature;
+import io.kintsugi.s3.protocol.S3RequestHead;
 import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
@@ -17,13 +20,13 @@ import java.util.Locale;
 import java.util.Map;
 
 /// A client that says exactly what it is told to, byte by byte, over one connection.
-final class RawClient implements AutoCloseable {
+public final class RawClient implements AutoCloseable {
   private static final DateTimeFormatter STAMP =
       DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT).withZone(ZoneOffset.UTC);
   private static final int TIMEOUT_MILLIS = 15_000;
 
   /// One answer.
-  record Answer(int status, Map<String, String> headers, String body) {}
+  public record Answer(int status, Map<String, String> headers, String body) {}
 
   final Socket socket;
   private final String host;
@@ -38,16 +41,16 @@ final class RawClient implements AutoCloseable {
     host = "127.0.0.1:" + port;
   }
 
-  RawClient(int port) throws IOException {
+  public RawClient(int port) throws IOException {
     this(port, 0);
   }
 
   /// The head of a signed request.
-  String head(String method, String target, String payload, Map<String, String> more) {
+  public String head(String method, String target, String payload, Map<String, String> more) {
     return head(method, target, payload, more, S3Node.SECRET_KEY);
   }
 
-  String head(
+  public String head(
       String method, String target, String payload, Map<String, String> more, String secret) {
     var stamp = STAMP.format(Instant.now());
     var date = stamp.substring(0, 8);
@@ -62,7 +65,7 @@ final class RawClient implements AutoCloseable {
     signed.sort(null);
     var scope = date + "/us-east-1/s3/aws4_request";
     var signature =
-        new Signature(
+        new SigV4Signature(
             S3Node.ACCESS_KEY,
             date,
             "us-east-1",
@@ -74,8 +77,8 @@ final class RawClient implements AutoCloseable {
             false,
             0);
     var request =
-        signature.canonicalRequest(RequestHead.of(method, target, headers.entrySet()), payload);
-    var key = Credentials.derive(secret, date, "us-east-1");
+        signature.canonicalRequest(S3RequestHead.of(method, target, headers.entrySet()), payload);
+    var key = S3Credentials.derive(secret, date, "us-east-1");
     headers.put(
         "Authorization",
         "AWS4-HMAC-SHA256 Credential="
@@ -85,27 +88,27 @@ final class RawClient implements AutoCloseable {
             + ", SignedHeaders="
             + String.join(";", signed)
             + ", Signature="
-            + Signature.sign(key, signature.stringToSign(request)));
+            + SigV4Signature.sign(key, signature.stringToSign(request)));
     var text = new StringBuilder(method + " " + target + " HTTP/1.1\r\n");
     headers.forEach((name, value) -> text.append(name).append(": ").append(value).append("\r\n"));
     return text.append("\r\n").toString();
   }
 
-  void send(String text) throws IOException {
+  public void send(String text) throws IOException {
     send(text.getBytes(StandardCharsets.UTF_8));
   }
 
-  void send(byte[] bytes) throws IOException {
+  public void send(byte[] bytes) throws IOException {
     socket.getOutputStream().write(bytes);
     socket.getOutputStream().flush();
   }
 
-  Answer receive() throws IOException {
+  public Answer receive() throws IOException {
     return receive(false);
   }
 
   /// @param headOnly the answer has no body whatever its headers say
-  Answer receive(boolean headOnly) throws IOException {
+  public Answer receive(boolean headOnly) throws IOException {
     var status = Integer.parseInt(line().split(" ", 3)[1]);
     var headers = new LinkedHashMap<String, String>();
     for (var line = line(); !line.isEmpty(); line = line()) {
@@ -134,7 +137,7 @@ final class RawClient implements AutoCloseable {
   }
 
   /// True if nothing more comes and the connection is closed.
-  boolean isClosed() throws IOException {
+  public boolean isClosed() throws IOException {
     return in().read() < 0;
   }
 

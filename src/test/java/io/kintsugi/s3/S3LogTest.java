@@ -5,8 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.Usage;
-import io.kintsugi.kernel.LogLines;
-import io.kintsugi.kernel.VertxWorld;
+import io.kintsugi.core.LogLines;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.s3.http.S3Exchange;
 import io.vertx.core.json.JsonObject;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -59,7 +60,7 @@ class S3LogTest {
   @CsvSource({"UNAVAILABLE,503", "STORAGE_ERROR,507", "INTERNAL_ERROR,500"})
   @DisplayName("F10: the line of a failed PUT names bucket, object, code and trace")
   void theLineOfAFailedPutNamesWhatFailed(String code, int status) {
-    try (var log = LogLines.of(Exchange.class)) {
+    try (var log = LogLines.of(S3Exchange.class)) {
       assertThatThrownBy(() -> put("fault/" + code))
           .isInstanceOfSatisfying(
               S3Exception.class,
@@ -78,8 +79,8 @@ class S3LogTest {
   @DisplayName("D3: an answer that breaks off is not counted among those that went well")
   void aBrokenAnswerIsCountedAsOne() throws Exception {
     var failed = new LinkedBlockingQueue<Usage>();
-    var bus = VertxWorld.of(node.vertx, new JsonObject()).bus();
-    bus.listen(
+    var bus = VertxEnvironment.of(node.vertx, new JsonObject()).bus();
+    bus.subscribe(
         MetricsContract.USAGE,
         usage -> {
           if (usage.counts().containsKey("requests_total{method=\"GET\",status=\"5xx\"}")) {
@@ -96,7 +97,7 @@ class S3LogTest {
 
   @Test
   void whatTheClientDidWrongIsNotLogged() {
-    try (var log = LogLines.of(Exchange.class)) {
+    try (var log = LogLines.of(S3Exchange.class)) {
       assertThatThrownBy(() -> s3.headObject(b -> b.bucket(BUCKET).key("nothing")))
           .isInstanceOf(S3Exception.class);
       assertThat(log.all()).isEmpty();

@@ -18,24 +18,24 @@ import software.amazon.awssdk.services.s3.S3Configuration;
 import software.amazon.awssdk.services.s3.presigner.S3Presigner;
 
 /// The S3 edge alone, its neighbours played in memory, and clients for it.
-final class S3Node implements AutoCloseable {
+public final class S3Node implements AutoCloseable {
   static final String ACCESS_KEY = "kintsugi";
-  static final String SECRET_KEY = "kintsugi-secret";
+  public static final String SECRET_KEY = "kintsugi-secret";
   private static final StaticCredentialsProvider CREDENTIALS =
       StaticCredentialsProvider.create(AwsBasicCredentials.create(ACCESS_KEY, SECRET_KEY));
 
-  final Vertx vertx = Vertx.vertx();
-  final TwinStorage storage = new TwinStorage();
-  final int port;
+  public final Vertx vertx = Vertx.vertx();
+  public final TwinStorage storage = new TwinStorage();
+  public final int port;
 
-  S3Node() {
+  public S3Node() {
     this(new JsonObject());
   }
 
-  /// @param patience where it shall not be the usual: `idleMillis` and `quietMillis`
-  S3Node(JsonObject patience) {
+  /// @param timeout where it shall not be the usual: `idleMillis` and `quietMillis`
+  S3Node(JsonObject timeout) {
     var config =
-        patience
+        timeout
             .copy()
             .put("hosts", JsonArray.of("127.0.0.1", "::1"))
             .put("port", 0)
@@ -58,7 +58,7 @@ final class S3Node implements AutoCloseable {
     return URI.create("http://127.0.0.1:" + port);
   }
 
-  S3Client client() {
+  public S3Client client() {
     return S3Client.builder()
         .endpointOverride(endpoint())
         .region(Region.US_EAST_1)

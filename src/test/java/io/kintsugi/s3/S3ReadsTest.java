@@ -2,6 +2,11 @@ package io.kintsugi.s3;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.s3.auth.S3Credentials;
+import io.kintsugi.s3.auth.SigV4Signature;
+import io.kintsugi.s3.protocol.Digests;
+import io.kintsugi.s3.protocol.S3RequestHead;
+import io.kintsugi.s3.protocol.UriEncoding;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -66,10 +71,10 @@ class S3ReadsTest {
     s3.completeMultipartUpload(
         b -> b.bucket("b-1").key("parts").uploadId(upload).multipartUpload(m -> m.parts(parts)));
 
-    var answer = ask(method, "/b-1/parts?partNumber=2", Map.of());
+    var response = ask(method, "/b-1/parts?partNumber=2", Map.of());
 
-    assertThat(answer.status()).isEqualTo(200);
-    assertThat(answer.headers())
+    assertThat(response.status()).isEqualTo(200);
+    assertThat(response.headers())
         .containsEntry("content-length", "0")
         .containsEntry("x-amz-mp-parts-count", "2");
   }
@@ -114,16 +119,16 @@ class S3ReadsTest {
         "/b-1/%s?X-Amz-Algorithm=%s&X-Amz-Credential=%s&X-Amz-Date=%s&X-Amz-Expires=60&X-Amz-SignedHeaders=host&%s"
             .formatted(
                 key,
-                Signature.ALGORITHM,
-                UriText.encode(S3Node.ACCESS_KEY + "/" + scope, false),
+                SigV4Signature.ALGORITHM,
+                UriEncoding.encode(S3Node.ACCESS_KEY + "/" + scope, false),
                 stamp,
                 more);
     var headers = Map.of("host", "127.0.0.1:" + node.port);
-    var unsigned = RequestHead.of("PUT", target + "&X-Amz-Signature=x", headers.entrySet());
-    var signature = Signature.parse(unsigned);
+    var unsigned = S3RequestHead.of("PUT", target + "&X-Amz-Signature=x", headers.entrySet());
+    var signature = SigV4Signature.parse(unsigned);
     var signed =
-        Signature.sign(
-            Credentials.derive(S3Node.SECRET_KEY, date, "us-east-1"),
+        SigV4Signature.sign(
+            S3Credentials.derive(S3Node.SECRET_KEY, date, "us-east-1"),
             signature.stringToSign(signature.canonicalRequest(unsigned, "UNSIGNED-PAYLOAD")));
     try (var client = HttpClient.newHttpClient()) {
       var uri = URI.create(node.endpoint() + target + "&X-Amz-Signature=" + signed);

@@ -17,8 +17,8 @@ import org.junit.jupiter.api.io.TempDir;
 @ExtendWith(VertxExtension.class)
 class S3SecretTest {
   @Test
-  void anEmptyFileIsNoSecretToServeBy(Vertx vertx, @TempDir Path folder) throws Exception {
-    var file = Files.writeString(folder.resolve("secret"), "\n");
+  void anEmptyFileIsNoSecretToServeBy(Vertx vertx, @TempDir Path directory) throws Exception {
+    var file = Files.writeString(directory.resolve("secret"), "\n");
     var config =
         new JsonObject()
             .put("port", 0)

@@ -3,6 +3,7 @@ package io.kintsugi.s3;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.s3.protocol.Digests;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.util.Map;
@@ -79,13 +80,13 @@ class S3SilenceTest {
     try (var client = new RawClient(node.port, 32 * 1024)) {
       var last = Map.of("Connection", "close");
       client.send(client.head("GET", "/b-1/slowly", Digests.SHA256_OF_NOTHING, last));
-      var answer = client.socket.getInputStream();
+      var response = client.socket.getInputStream();
       int got = 0;
       for (int waited = 0; waited < 2 * IDLE_MILLIS; waited += 100) {
-        got += answer.readNBytes(10_000).length;
+        got += response.readNBytes(10_000).length;
         node.vertx.timer(100, TimeUnit.MILLISECONDS).await(5, TimeUnit.SECONDS);
       }
-      assertThat(got + answer.readAllBytes().length).isGreaterThan(length);
+      assertThat(got + response.readAllBytes().length).isGreaterThan(length);
     }
   }
 

@@ -2,12 +2,12 @@ package io.kintsugi.s3;
 
 import static java.util.Objects.requireNonNull;
 
-import io.kintsugi.contract.CatalogContract;
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.ObjectInfo;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.vertx.core.buffer.Buffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
@@ -50,18 +50,18 @@ final class TwinCatalog {
 
   private long versions;
 
-  static Failure missing(String what) {
-    return Failure.of(FailureCode.NOT_FOUND, "there is no such " + what, "what", what);
+  static KintsugiException missing(String what) {
+    return KintsugiException.of(FailureCode.NOT_FOUND, "there is no such " + what, "what", what);
   }
 
   CatalogContract.Bucket create(CatalogContract.CreateBucket create) {
     if (buckets.containsKey(create.name())) {
-      throw Failure.of(FailureCode.CONFLICT, "it exists", "what", "bucket");
+      throw KintsugiException.of(FailureCode.CONFLICT, "it exists", "what", "bucket");
     }
     var bucket =
         new CatalogContract.Bucket(
             create.name(),
-            new Layout(1, 0),
+            new ErasureLayout(1, 0),
             "standard",
             "RoundRobin",
             "degrade",
@@ -104,7 +104,7 @@ final class TwinCatalog {
 
   void deleteBucket(String name) {
     if (!in(name).isEmpty()) {
-      throw Failure.of(FailureCode.CONFLICT, "not empty", "what", "bucket-not-empty");
+      throw KintsugiException.of(FailureCode.CONFLICT, "not empty", "what", "bucket-not-empty");
     }
     buckets.remove(name);
     objects.remove(name);
@@ -125,7 +125,7 @@ final class TwinCatalog {
             .findFirst()
             .orElseThrow(() -> missing(versionId == null ? "key" : "version"));
     if (kept.marker()) {
-      throw new Failure(
+      throw new KintsugiException(
           FailureCode.NOT_FOUND,
           "it is deleted",
           Map.of("what", versionId == null ? "key" : "delete-marker", "marker", kept.anyId()));
@@ -156,7 +156,7 @@ final class TwinCatalog {
       byte[] bytes,
       ObjectInfo info,
       List<Long> partSizes,
-      Condition condition) {
+      WritePrecondition condition) {
     check(bucket, key, condition);
     boolean nullVersion = !"Enabled".equals(bucket(bucket).versioning());
     var kept = new Kept(freshId(), info, Buffer.buffer(bytes), partSizes, false, nullVersion);
@@ -168,12 +168,12 @@ final class TwinCatalog {
     return "%032x".formatted(++versions);
   }
 
-  private void check(String bucket, String key, Condition condition) {
+  private void check(String bucket, String key, WritePrecondition condition) {
     var now = current(bucket, key);
     var match = condition.ifMatch();
     var none = condition.ifNoneMatch();
     if ((match != null && !matches(match, now)) || (none != null && matches(none, now))) {
-      throw Failure.of(FailureCode.PRECONDITION_FAILED, "the condition does not hold");
+      throw KintsugiException.of(FailureCode.PRECONDITION_FAILED, "the condition does not hold");
     }
   }
 
@@ -198,7 +198,7 @@ final class TwinCatalog {
       try {
         check(ask.bucket(), delete.key(), delete.condition());
         outcomes.add(delete(ask.bucket(), delete));
-      } catch (Failure failure) {
+      } catch (KintsugiException failure) {
         if (failure.is(FailureCode.NOT_FOUND)) {
           throw failure;
         }
@@ -208,27 +208,27 @@ final class TwinCatalog {
     return new CatalogContract.Deleted(outcomes);
   }
 
-  private CatalogContract.DeletedKey delete(String bucket, CatalogContract.DeleteKey wish) {
-    var named = wish.versionId();
+  private CatalogContract.DeletedKey delete(String bucket, CatalogContract.DeleteKey request) {
+    var named = request.versionId();
     var versioning = bucket(bucket).versioning();
     if (named == null && versioning != null) {
       var info = new ObjectInfo(0, "", null, Map.of(), Map.of(), Instant.now());
       boolean nullVersion = versioning.equals("Suspended");
       var marker = new Kept(freshId(), info, Buffer.buffer(), List.of(), true, nullVersion);
-      add(bucket, wish.key(), marker);
-      return new CatalogContract.DeletedKey(wish.key(), true, null, null, marker.anyId());
+      add(bucket, request.key(), marker);
+      return new CatalogContract.DeletedKey(request.key(), true, null, null, marker.anyId());
     }
-    var versions = in(bucket).getOrDefault(wish.key(), new ArrayList<>());
+    var versions = in(bucket).getOrDefault(request.key(), new ArrayList<>());
     var dead =
         versions.stream()
             .filter(version -> named == null || version.anyId().equals(named))
             .findFirst();
     dead.ifPresent(versions::remove);
     if (versions.isEmpty()) {
-      in(bucket).remove(wish.key());
+      in(bucket).remove(request.key());
     }
     return new CatalogContract.DeletedKey(
-        wish.key(),
+        request.key(),
         dead.isPresent(),
         null,
         named,

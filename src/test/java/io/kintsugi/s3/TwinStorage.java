@@ -3,20 +3,23 @@ package io.kintsugi.s3;
 import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
-import io.kintsugi.contract.CatalogContract;
-import io.kintsugi.contract.Condition;
-import io.kintsugi.contract.Done;
 import io.kintsugi.contract.ObjectContract;
-import io.kintsugi.contract.ObjectInfo;
-import io.kintsugi.contract.UploadContract;
-import io.kintsugi.kernel.BlobSink;
-import io.kintsugi.kernel.BlobSource;
-import io.kintsugi.kernel.Blobs;
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
-import io.kintsugi.kernel.VertxWorld;
-import io.kintsugi.kernel.World;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.stream.ByteStreamSink;
+import io.kintsugi.core.stream.ByteStreamSource;
+import io.kintsugi.core.stream.StreamTransport;
+import io.kintsugi.s3.protocol.ByteRange;
+import io.kintsugi.s3.protocol.Digests;
+import io.kintsugi.s3.protocol.S3GatewayException;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -35,7 +38,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Plays everything behind the S3 edge over the bus, in memory. Keys that begin with `fault/` do
 /// not do what they should: the rest of the key says how.
-final class TwinStorage extends VerticleBase {
+public final class TwinStorage extends VerticleBase {
   static final String FAULT = "fault/";
   private static final int FRAME_BYTES = 64 * 1024;
 
@@ -50,28 +53,28 @@ final class TwinStorage extends VerticleBase {
 
   private final TwinCatalog catalog = new TwinCatalog();
   private final TwinUploads uploads = new TwinUploads(catalog);
-  private @Nullable World lateWorld;
+  private @Nullable RuntimeEnvironment lateEnv;
 
-  static String md5(byte[] bytes) {
+  public static String md5(byte[] bytes) {
     return HexFormat.of().formatHex(Digests.of("MD5").digest(bytes));
   }
 
   /// Waits until a stream broke; those of other tests do not count.
-  void awaitBroken(String what) throws InterruptedException {
+  public void awaitBroken(String what) throws InterruptedException {
     while (!what.equals(requireNonNull(broken.poll(30, SECONDS), "nothing broke"))) {}
   }
 
-  private World world() {
-    var world = lateWorld;
-    if (world == null) {
+  private RuntimeEnvironment env() {
+    var env = lateEnv;
+    if (env == null) {
       throw new IllegalStateException("not started");
     }
-    return world;
+    return env;
   }
 
   @Override
   public Future<?> start() {
-    lateWorld = VertxWorld.of(vertx, config());
+    lateEnv = VertxEnvironment.of(vertx, config());
     on(CatalogContract.CREATE_BUCKET, catalog::create);
     on(CatalogContract.GET_BUCKET, ask -> catalog.bucket(ask.name()));
     on(CatalogContract.LIST_BUCKETS, _ -> catalog.buckets());
@@ -79,29 +82,29 @@ final class TwinStorage extends VerticleBase {
         CatalogContract.DELETE_BUCKET,
         ask -> {
           catalog.deleteBucket(ask.name());
-          return new Done();
+          return new EmptyResponse();
         });
     on(CatalogContract.DELETE_OBJECTS, catalog::delete);
     on(CatalogContract.HEAD_OBJECT, catalog::head);
     on(CatalogContract.LIST_OBJECTS, catalog::list);
     on(CatalogContract.LIST_VERSIONS, catalog::listVersions);
     on(CatalogContract.CHANGE_BUCKET, catalog::change);
-    on(UploadContract.CREATE_UPLOAD, uploads::create);
-    on(UploadContract.LIST_PARTS, uploads::parts);
-    on(UploadContract.LIST_UPLOADS, uploads::list);
-    on(UploadContract.COMPLETE_UPLOAD, uploads::complete);
+    on(CatalogMultipartContract.CREATE_UPLOAD, uploads::create);
+    on(CatalogMultipartContract.LIST_PARTS, uploads::parts);
+    on(CatalogMultipartContract.LIST_UPLOADS, uploads::list);
+    on(CatalogMultipartContract.COMPLETE_UPLOAD, uploads::complete);
     on(
-        UploadContract.ABORT_UPLOAD,
+        CatalogMultipartContract.ABORT_UPLOAD,
         ask -> {
           uploads.abort(ask);
-          return new Done();
+          return new EmptyResponse();
         });
-    world().bus().answer(ObjectContract.COPY_OBJECT, this::copySlowly);
+    env().bus().handle(ObjectContract.COPY_OBJECT, this::copySlowly);
     on(ObjectContract.COPY_PART, this::copyPart);
-    world().bus().answer(ObjectContract.PUT_OBJECT, this::put);
-    world()
+    env().bus().handle(ObjectContract.PUT_OBJECT, this::put);
+    env()
         .bus()
-        .listen(
+        .subscribe(
             ObjectContract.PUT_FORSAKEN,
             forsaken -> {
               var key = endless.get(forsaken.body());
@@ -109,24 +112,25 @@ final class TwinStorage extends VerticleBase {
                 broken.add("answer " + key);
               }
             });
-    world()
+    env()
         .bus()
-        .listen(
+        .subscribe(
             ObjectContract.COPY_FORSAKEN,
             forsaken -> broken.add("answer " + endless.get(forsaken.requestId())));
-    world().bus().answer(ObjectContract.PUT_PART, this::putPart);
-    world().bus().answer(ObjectContract.GET_OBJECT, this::get);
-    return world().bus().registered();
+    env().bus().handle(ObjectContract.PUT_PART, this::putPart);
+    env().bus().handle(ObjectContract.GET_OBJECT, this::get);
+    return env().bus().registered();
   }
 
-  private <Q extends Record, A extends Record> void on(Call<Q, A> call, Function<Q, A> answerer) {
-    world().bus().answer(call, ask -> Future.succeededFuture(answerer.apply(ask)));
+  private <Q extends Record, A extends Record> void on(
+      RpcMethod<Q, A> call, Function<Q, A> answerer) {
+    env().bus().handle(call, ask -> Future.succeededFuture(answerer.apply(ask)));
   }
 
   private Future<ObjectContract.Stored> put(ObjectContract.PutObject ask) {
     fault(ask.key());
     catalog.bucket(ask.bucket());
-    var source = world().blobs().accept(ask.body(), Blobs.OBJECT_WINDOW_BYTES);
+    var source = env().streams().accept(ask.body(), StreamTransport.OBJECT_WINDOW_BYTES);
     if (ask.key().equals(FAULT + "endless")) {
       endless.put(ask.body(), ask.key());
       return collect(source, ask.sizeBytes())
@@ -154,20 +158,20 @@ final class TwinStorage extends VerticleBase {
     if (key.startsWith(FAULT)) {
       var name = key.substring(FAULT.length());
       if (Arrays.stream(FailureCode.values()).anyMatch(code -> code.name().equals(name))) {
-        throw Failure.of(FailureCode.valueOf(name), "as ordered");
+        throw KintsugiException.of(FailureCode.valueOf(name), "as ordered");
       }
     }
   }
 
   private Future<ObjectContract.PartStored> putPart(ObjectContract.PutPart ask) {
-    var source = world().blobs().accept(ask.body(), Blobs.OBJECT_WINDOW_BYTES);
+    var source = env().streams().accept(ask.body(), StreamTransport.OBJECT_WINDOW_BYTES);
     return collect(source, ask.sizeBytes())
         .map(bytes ->
             new ObjectContract.PartStored(
                 uploads.put(ask.uploadId(), ask.number(), bytes), bytes.length));
   }
 
-  private static Future<byte[]> collect(BlobSource source, long sizeBytes) {
+  private static Future<byte[]> collect(ByteStreamSource source, long sizeBytes) {
     Promise<byte[]> done = Promise.promise();
     var all = Buffer.buffer();
     source.exceptionHandler(done::tryFail);
@@ -178,7 +182,7 @@ final class TwinStorage extends VerticleBase {
             bytes.length == sizeBytes
                 ? Future.succeededFuture(bytes)
                 : Future.failedFuture(
-                    Failure.of(FailureCode.INVALID_REQUEST, "the size is another")));
+                    KintsugiException.of(FailureCode.INVALID_REQUEST, "the size is another")));
   }
 
   /// Keys of slow copies begin with `fault/slow`; of those that fail in the end, `fault/slow-not`;
@@ -197,7 +201,7 @@ final class TwinStorage extends VerticleBase {
         700,
         _ -> {
           if (ask.key().equals(FAULT + "slow-not")) {
-            done.fail(Failure.of(FailureCode.UNAVAILABLE, "as ordered"));
+            done.fail(KintsugiException.of(FailureCode.UNAVAILABLE, "as ordered"));
           } else {
             done.complete(copy(ask));
           }
@@ -241,10 +245,10 @@ final class TwinStorage extends VerticleBase {
         catalog.publicId(ask.sourceBucket(), from));
   }
 
-  private static void require(TwinCatalog.Kept from, @Nullable Condition condition) {
+  private static void require(TwinCatalog.Kept from, @Nullable WritePrecondition condition) {
     var match = condition == null ? null : condition.ifMatch();
     if (match != null && !match.equals(from.info().etag())) {
-      throw Failure.of(FailureCode.PRECONDITION_FAILED, "the source is another");
+      throw KintsugiException.of(FailureCode.PRECONDITION_FAILED, "the source is another");
     }
   }
 
@@ -256,9 +260,9 @@ final class TwinStorage extends VerticleBase {
       try {
         slice =
             new ByteRange(ask.first(), ask.last(), ask.suffixBytes()).within(kept.bytes().length);
-      } catch (S3Error e) {
+      } catch (S3GatewayException e) {
         var size = Integer.toString(kept.bytes().length);
-        throw Failure.of(FailureCode.INVALID_RANGE, "out of range", "size", size);
+        throw KintsugiException.of(FailureCode.INVALID_RANGE, "out of range", "size", size);
       }
     }
     send(ask, kept.bytes(), slice);
@@ -272,9 +276,9 @@ final class TwinStorage extends VerticleBase {
   }
 
   private void send(ObjectContract.GetObject ask, byte[] bytes, ByteRange.Slice slice) {
-    var sink = world().blobs().connect(ask.into());
+    var sink = env().streams().connect(ask.into());
     if (ask.key().equals(FAULT + "at-once")) {
-      sink.abort(Failure.of(FailureCode.CORRUPT, "as ordered"));
+      sink.abort(KintsugiException.of(FailureCode.CORRUPT, "as ordered"));
       return;
     }
     int end = Math.toIntExact(slice.offset() + slice.lengthBytes());
@@ -283,14 +287,14 @@ final class TwinStorage extends VerticleBase {
     write(sink, bytes, Math.toIntExact(slice.offset()), stop)
         .onSuccess(_ -> {
           if (stop < end) {
-            sink.abort(Failure.of(FailureCode.CORRUPT, "as ordered"));
+            sink.abort(KintsugiException.of(FailureCode.CORRUPT, "as ordered"));
           } else {
             sink.end();
           }
         });
   }
 
-  private Future<Void> write(BlobSink sink, byte[] bytes, int from, int to) {
+  private Future<Void> write(ByteStreamSink sink, byte[] bytes, int from, int to) {
     if (from >= to) {
       return Future.succeededFuture();
     }

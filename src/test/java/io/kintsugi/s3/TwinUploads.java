@@ -1,10 +1,10 @@
 package io.kintsugi.s3;
 
-import io.kintsugi.contract.CatalogContract;
-import io.kintsugi.contract.ObjectInfo;
-import io.kintsugi.contract.UploadContract;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.vertx.core.buffer.Buffer;
 import java.io.ByteArrayOutputStream;
 import java.time.Instant;
@@ -22,7 +22,7 @@ final class TwinUploads {
     }
   }
 
-  private record Open(UploadContract.Upload upload, TreeMap<Integer, Part> parts) {}
+  private record Open(CatalogMultipartContract.Upload upload, TreeMap<Integer, Part> parts) {}
 
   private static final int PART_BYTES_MIN = 5 * 1024 * 1024;
 
@@ -33,10 +33,11 @@ final class TwinUploads {
     this.catalog = catalog;
   }
 
-  UploadContract.Upload create(UploadContract.CreateUpload ask) {
+  CatalogMultipartContract.Upload create(CatalogMultipartContract.CreateUpload ask) {
     catalog.bucket(ask.bucket());
     var id = "%032x".formatted(uploads.size() + 1);
-    var upload = new UploadContract.Upload(id, ask.bucket(), ask.key(), ask.info(), Instant.now());
+    var upload =
+        new CatalogMultipartContract.Upload(id, ask.bucket(), ask.key(), ask.info(), Instant.now());
     uploads.put(id, new Open(upload, new TreeMap<>()));
     return upload;
   }
@@ -55,20 +56,21 @@ final class TwinUploads {
     return etag;
   }
 
-  UploadContract.Parts parts(UploadContract.ListParts ask) {
+  CatalogMultipartContract.Parts parts(CatalogMultipartContract.ListParts ask) {
     var open = find(ask.uploadId());
-    var parts = new ArrayList<UploadContract.Part>();
+    var parts = new ArrayList<CatalogMultipartContract.Part>();
     open.parts()
         .tailMap(ask.afterNumber(), false)
         .forEach((number, part) ->
             parts.add(
-                new UploadContract.Part(number, part.bytes().length, part.etag(), part.created())));
+                new CatalogMultipartContract.Part(
+                    number, part.bytes().length, part.etag(), part.created())));
     boolean truncated = parts.size() > ask.max();
-    return new UploadContract.Parts(
+    return new CatalogMultipartContract.Parts(
         open.upload(), truncated ? parts.subList(0, ask.max()) : parts, truncated);
   }
 
-  UploadContract.Uploads list(UploadContract.ListUploads ask) {
+  CatalogMultipartContract.Uploads list(CatalogMultipartContract.ListUploads ask) {
     catalog.bucket(ask.bucket());
     var found =
         uploads.values().stream()
@@ -76,15 +78,15 @@ final class TwinUploads {
             .filter(upload -> upload.bucket().equals(ask.bucket()))
             .filter(upload -> upload.key().startsWith(ask.prefix()))
             .toList();
-    return new UploadContract.Uploads(found, false);
+    return new CatalogMultipartContract.Uploads(found, false);
   }
 
-  void abort(UploadContract.AbortUpload ask) {
+  void abort(CatalogMultipartContract.AbortUpload ask) {
     find(ask.uploadId());
     uploads.remove(ask.uploadId());
   }
 
-  CatalogContract.Committed complete(UploadContract.CompleteUpload ask) {
+  CatalogContract.Committed complete(CatalogMultipartContract.CompleteUpload ask) {
     var open = find(ask.uploadId());
     var all = new ByteArrayOutputStream();
     var digests = new ByteArrayOutputStream();
@@ -121,7 +123,7 @@ final class TwinUploads {
         kept.versionId(), 1, info, catalog.publicId(ask.bucket(), kept));
   }
 
-  private static Failure invalid(String what) {
-    return Failure.of(FailureCode.INVALID_REQUEST, "the parts are wrong", "what", what);
+  private static KintsugiException invalid(String what) {
+    return KintsugiException.of(FailureCode.INVALID_REQUEST, "the parts are wrong", "what", what);
   }
 }

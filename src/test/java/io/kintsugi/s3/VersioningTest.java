@@ -219,15 +219,16 @@ class VersioningTest {
             ObjectIdentifier.builder().key("k").versionId(one).build(),
             ObjectIdentifier.builder().key("k").build(),
             ObjectIdentifier.builder().key("gone").versionId(marker).build());
-    var answers = s3.deleteObjects(b -> b.bucket(bucket).delete(d -> d.objects(wishes))).deleted();
-    assertThat(answers).hasSize(3);
-    assertThat(answers.get(0).versionId()).isEqualTo(one);
-    assertThat(answers.get(0).deleteMarker()).isNull();
-    assertThat(answers.get(1).versionId()).isNull();
-    assertThat(answers.get(1).deleteMarker()).isTrue();
-    assertThat(answers.get(1).deleteMarkerVersionId()).matches("[0-9a-f]{32}");
-    assertThat(answers.get(2).versionId()).isEqualTo(marker);
-    assertThat(answers.get(2).deleteMarkerVersionId()).isEqualTo(marker);
+    var responses =
+        s3.deleteObjects(b -> b.bucket(bucket).delete(d -> d.objects(wishes))).deleted();
+    assertThat(responses).hasSize(3);
+    assertThat(responses.get(0).versionId()).isEqualTo(one);
+    assertThat(responses.get(0).deleteMarker()).isNull();
+    assertThat(responses.get(1).versionId()).isNull();
+    assertThat(responses.get(1).deleteMarker()).isTrue();
+    assertThat(responses.get(1).deleteMarkerVersionId()).matches("[0-9a-f]{32}");
+    assertThat(responses.get(2).versionId()).isEqualTo(marker);
+    assertThat(responses.get(2).deleteMarkerVersionId()).isEqualTo(marker);
     assertThat(get("k", two)).isEqualTo("two");
   }
 

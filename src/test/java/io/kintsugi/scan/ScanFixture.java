@@ -1,18 +1,19 @@
 package io.kintsugi.scan;
 
-import io.kintsugi.contract.Layout;
+import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.twin.Disk;
-import io.kintsugi.twin.StoredSegment;
+import io.kintsugi.testing.Disk;
+import io.kintsugi.testing.StoredSegment;
 import java.util.stream.IntStream;
 
 /// Segments to look at.
-final class ScanFixture {
+public final class ScanFixture {
   private ScanFixture() {}
 
   /// Shard i lies on the i-th of the disks `disk-a`, `disk-b`, ...; every 256 counters share a
   /// leaf.
-  static StoredSegment segment(String bucket, Layout layout, int sizeBytes, long counter) {
+  public static StoredSegment segment(
+      String bucket, ErasureLayout layout, int sizeBytes, long counter) {
     var origins =
         IntStream.range(0, layout.shards()).mapToObj(i -> "disk-" + (char) ('a' + i)).toList();
     return StoredSegment.make(

@@ -3,24 +3,24 @@ package io.kintsugi.scan;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.CatalogHealContract.Damage;
-import io.kintsugi.contract.CatalogPackContract.NotePacksVerified;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Location;
-import io.kintsugi.contract.OriginContract.Depth;
 import io.kintsugi.contract.PolicyContract.ScanPolicy;
-import io.kintsugi.contract.Priority;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.IssueFound;
 import io.kintsugi.contract.ScanContract.ScanEnded;
 import io.kintsugi.contract.ScanContract.ScanId;
 import io.kintsugi.contract.ScanContract.ScanStatus;
 import io.kintsugi.contract.ScanContract.StartScan;
-import io.kintsugi.kernel.Call;
-import io.kintsugi.twin.Disk;
-import io.kintsugi.twin.Neighbours;
-import io.kintsugi.twin.OriginsTwin;
-import io.kintsugi.twin.StoredSegment;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogPackContract.NotePacksVerified;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.origin.OriginContract.Depth;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.testing.Disk;
+import io.kintsugi.testing.Neighbours;
+import io.kintsugi.testing.OriginsTwin;
+import io.kintsugi.testing.StoredSegment;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.time.Duration;
@@ -39,7 +39,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// Scans over small shards that share packs, with catalog and origins played over the bus (A3, A7,
 /// F13).
 class ScanPacksTest {
-  private static final Layout COPIES = new Layout(1, 2);
+  private static final ErasureLayout COPIES = new ErasureLayout(1, 2);
   private static final String FIRST = "packs/" + "a".repeat(16) + "-1";
   private static final String SECOND = "packs/" + "b".repeat(16) + "-1";
 
@@ -53,8 +53,8 @@ class ScanPacksTest {
   @BeforeEach
   void deployNeighbours() throws Exception {
     await(vertx.deployVerticle(near));
-    near.world().bus().listen(ScanContract.SCAN_ENDED, ended::add);
-    near.world().bus().listen(ScanContract.ISSUE_FOUND, found::add);
+    near.env().bus().subscribe(ScanContract.SCAN_ENDED, ended::add);
+    near.env().bus().subscribe(ScanContract.ISSUE_FOUND, found::add);
     near.origins.beforePackLook = looks::add;
   }
 
@@ -71,8 +71,9 @@ class ScanPacksTest {
     return Objects.requireNonNull(queue.poll(20, SECONDS), "nothing came");
   }
 
-  private <Q extends Record, A extends Record> A ask(Call<Q, A> call, Q question) throws Exception {
-    return await(near.world().bus().ask(call, question));
+  private <Q extends Record, A extends Record> A ask(RpcMethod<Q, A> call, Q request)
+      throws Exception {
+    return await(near.env().bus().request(call, request));
   }
 
   private String deploy() throws Exception {
@@ -85,8 +86,8 @@ class ScanPacksTest {
 
   private ScanStatus scan(String mode, List<String> buckets, @Nullable Long maxObjects)
       throws Exception {
-    var wish = new StartScan("Full", mode, buckets, false, maxObjects, Priority.NORMAL);
-    var id = ask(ScanContract.START_SCAN, wish).scanId();
+    var request = new StartScan("Full", mode, buckets, false, maxObjects, Priority.NORMAL);
+    var id = ask(ScanContract.START_SCAN, request).scanId();
     assertThat(next(ended).scanId()).isEqualTo(id);
     return ask(ScanContract.GET_SCAN, new ScanId(id));
   }
@@ -283,7 +284,7 @@ class ScanPacksTest {
   void aShardThatAHealMovedMeanwhileIsNotMissing() throws Exception {
     var kept = keep("photos", FIRST, 1).getFirst();
     var old = kept.segment().locations().get(2);
-    var moved = new Location(2, "f".repeat(32), "disk-c", old.incarnation(), true);
+    var moved = new ShardLocation(2, "f".repeat(32), "disk-c", old.incarnation(), true);
     near.origins.beforePackLook =
         look -> {
           var disk = disk("disk-c");
@@ -305,7 +306,7 @@ class ScanPacksTest {
     var made = made("photos").packed(FIRST, 0);
     var places = new ArrayList<>(made.segment().locations());
     var first = places.getFirst();
-    places.set(0, new Location(0, first.attemptId(), "disk-a", first.incarnation(), false));
+    places.set(0, new ShardLocation(0, first.attemptId(), "disk-a", first.incarnation(), false));
     var mixed = near.keep(made.with(places));
     disk("disk-a").files.clear();
     disk("disk-b").flip(mixed.name(1), 5_000);
@@ -364,9 +365,9 @@ class ScanPacksTest {
     near.policy.scan =
         new ScanPolicy(1, "Normal", Duration.ofDays(100_000).toMillis(), 0, 0, 1, true, List.of());
     var deployment = deploy();
-    var wish = new StartScan("Full", "Deep", List.of(), false, null, Priority.NORMAL);
-    var id = new ScanId(ask(ScanContract.START_SCAN, wish).scanId());
-    for (var look = next(looks); !look.question().pack().equals(SECOND); ) {
+    var request = new StartScan("Full", "Deep", List.of(), false, null, Priority.NORMAL);
+    var id = new ScanId(ask(ScanContract.START_SCAN, request).scanId());
+    for (var look = next(looks); !look.request().pack().equals(SECOND); ) {
       look = next(looks);
     }
     assertThat(ask(ScanContract.PAUSE_SCAN, id).status()).isEqualTo("Paused");
@@ -383,8 +384,7 @@ class ScanPacksTest {
 
   private long looksAt(String pack) {
     return near.origins.packLooks.stream()
-        .filter(
-            look -> look.question().pack().equals(pack) && look.question().depth() == Depth.DEEP)
+        .filter(look -> look.request().pack().equals(pack) && look.request().depth() == Depth.DEEP)
         .count();
   }
 
@@ -397,8 +397,8 @@ class ScanPacksTest {
     keep("vip", SECOND, 2);
     deploy();
     scan("Deep");
-    assertThat(near.origins.packLooks.getFirst().question().pack()).isEqualTo(SECOND);
+    assertThat(near.origins.packLooks.getFirst().request().pack()).isEqualTo(SECOND);
     assertThat(near.origins.packLooks)
-        .allMatch(look -> look.question().bytesPerSecond() == 12_000_000);
+        .allMatch(look -> look.request().bytesPerSecond() == 12_000_000);
   }
 }

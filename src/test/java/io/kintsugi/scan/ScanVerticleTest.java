@@ -5,31 +5,31 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kintsugi.contract.CatalogHealContract.Damage;
-import io.kintsugi.contract.CatalogScanContract.SaveScan;
-import io.kintsugi.contract.Evidence;
 import io.kintsugi.contract.HealContract;
-import io.kintsugi.contract.IssueType;
-import io.kintsugi.contract.Layout;
-import io.kintsugi.contract.Location;
-import io.kintsugi.contract.OriginContract;
-import io.kintsugi.contract.OriginContract.Depth;
-import io.kintsugi.contract.OriginContract.FilesChanged;
 import io.kintsugi.contract.PolicyContract.ScanPolicy;
-import io.kintsugi.contract.Priority;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.IssueFound;
 import io.kintsugi.contract.ScanContract.ScanEnded;
 import io.kintsugi.contract.ScanContract.ScanId;
 import io.kintsugi.contract.ScanContract.ScanStatus;
 import io.kintsugi.contract.ScanContract.StartScan;
-import io.kintsugi.contract.Subsystem;
-import io.kintsugi.kernel.Call;
-import io.kintsugi.kernel.Failure;
-import io.kintsugi.kernel.FailureCode;
-import io.kintsugi.twin.Neighbours;
-import io.kintsugi.twin.OriginsTwin;
-import io.kintsugi.twin.StoredSegment;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.IssueType;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.Depth;
+import io.kintsugi.contract.origin.OriginContract.FilesChanged;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.testing.Neighbours;
+import io.kintsugi.testing.OriginsTwin;
+import io.kintsugi.testing.StoredSegment;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -51,7 +51,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// The scanner alone, with catalog and origins played over the bus by twins that hold real shards
 /// (A3, A7, A9, F13; T1 to T4 of the torture list).
 class ScanVerticleTest {
-  private static final Layout LAYOUT = new Layout(4, 2);
+  private static final ErasureLayout LAYOUT = new ErasureLayout(4, 2);
 
   private final Vertx vertx = Vertx.vertx();
   private final Neighbours near = new Neighbours(6);
@@ -64,10 +64,10 @@ class ScanVerticleTest {
   @BeforeEach
   void deployNeighbours() throws Exception {
     await(vertx.deployVerticle(near));
-    var bus = near.world().bus();
-    bus.listen(ScanContract.SCAN_ENDED, ended::add);
-    bus.listen(ScanContract.ISSUE_FOUND, found::add);
-    bus.listen(HealContract.DAMAGE_REPORTED, hints::add);
+    var bus = near.env().bus();
+    bus.subscribe(ScanContract.SCAN_ENDED, ended::add);
+    bus.subscribe(ScanContract.ISSUE_FOUND, found::add);
+    bus.subscribe(HealContract.DAMAGE_REPORTED, hints::add);
     near.origins.beforeLook = looks::add;
   }
 
@@ -88,8 +88,9 @@ class ScanVerticleTest {
     return Objects.requireNonNull(queue.poll(20, SECONDS), "nothing came");
   }
 
-  private <Q extends Record, A extends Record> A ask(Call<Q, A> call, Q question) throws Exception {
-    return await(near.world().bus().ask(call, question));
+  private <Q extends Record, A extends Record> A ask(RpcMethod<Q, A> call, Q request)
+      throws Exception {
+    return await(near.env().bus().request(call, request));
   }
 
   private String deploy() throws Exception {
@@ -114,8 +115,8 @@ class ScanVerticleTest {
   }
 
   private String start(String mode, Priority priority) throws Exception {
-    var wish = new StartScan("Full", mode, List.of(), false, null, priority);
-    return ask(ScanContract.START_SCAN, wish).scanId();
+    var request = new StartScan("Full", mode, List.of(), false, null, priority);
+    return ask(ScanContract.START_SCAN, request).scanId();
   }
 
   private ScanStatus scan(String mode) throws Exception {
@@ -141,11 +142,11 @@ class ScanVerticleTest {
     var saving = new LinkedBlockingQueue<SaveScan>();
     var gate = Promise.<Void>promise();
     near.catalog.beforeScanSave =
-        question -> {
-          if (!question.status().equals("Completed")) {
+        request -> {
+          if (!request.status().equals("Completed")) {
             return Future.succeededFuture();
           }
-          saving.add(question);
+          saving.add(request);
           return gate.future();
         };
     deploy();
@@ -255,7 +256,7 @@ class ScanVerticleTest {
   void aShardThatAHealMovedMeanwhileIsNotMissing() throws Exception {
     var stored = keep("photos", 1);
     var old = stored.segment().locations().get(2);
-    var moved = new Location(2, "f".repeat(32), "disk-c", old.incarnation(), true);
+    var moved = new ShardLocation(2, "f".repeat(32), "disk-c", old.incarnation(), true);
     near.origins.beforeLook =
         look -> {
           var disk = near.origins.disk("disk-c");
@@ -313,8 +314,8 @@ class ScanVerticleTest {
     keep(".system", 301);
     keep("photos", 600);
     deploy();
-    var wish = new StartScan("Full", "Quick", List.of("photos"), false, null, Priority.HIGH);
-    var first = ask(ScanContract.START_SCAN, wish);
+    var request = new StartScan("Full", "Quick", List.of("photos"), false, null, Priority.HIGH);
+    var first = ask(ScanContract.START_SCAN, request);
     assertThat(first.status()).isEqualTo("Started");
     assertThat(next(ended).progress().objectsScanned()).isEqualTo(2);
     ask(
@@ -340,7 +341,8 @@ class ScanVerticleTest {
         new StartScan("Full", "Deep", List.of("photos", "phtos"), false, null, Priority.NORMAL);
     assertThatThrownBy(() -> ask(ScanContract.START_SCAN, slip))
         .isInstanceOfSatisfying(
-            Failure.class, failure -> assertThat(failure.code()).isEqualTo(FailureCode.NOT_FOUND))
+            KintsugiException.class,
+            failure -> assertThat(failure.code()).isEqualTo(FailureCode.NOT_FOUND))
         .hasMessageContaining("phtos");
     assertThat(near.catalog.scans).isEmpty();
   }
@@ -353,18 +355,18 @@ class ScanVerticleTest {
     var id = new ScanId(start("Deep", Priority.NORMAL));
     next(looks);
     assertThat(ask(ScanContract.GET_SCAN, id).status()).isEqualTo("Scanning");
-    assertThat(ask(ScanContract.STATUS, new Subsystem.Ask()).status()).isEqualTo("Scanning");
+    assertThat(ask(ScanContract.STATUS, new SubsystemStatus.Ask()).status()).isEqualTo("Scanning");
     assertThat(ask(ScanContract.PAUSE_SCAN, id).status()).isEqualTo("Paused");
     assertThat(ask(ScanContract.PAUSE_SCAN, id).status()).isEqualTo("Paused");
-    assertThat(ask(ScanContract.STATUS, new Subsystem.Ask()).status()).isEqualTo("Paused");
+    assertThat(ask(ScanContract.STATUS, new SubsystemStatus.Ask()).status()).isEqualTo("Paused");
     assertThat(ask(ScanContract.RESUME_SCAN, id).status()).isEqualTo("Scanning");
     assertThat(ask(ScanContract.CANCEL_SCAN, id).status()).isEqualTo("Cancelled");
     assertThat(next(ended).status()).isEqualTo("Cancelled");
     assertThat(ask(ScanContract.CANCEL_SCAN, id).status()).isEqualTo("Cancelled");
-    assertThat(ask(ScanContract.STATUS, new Subsystem.Ask()).status()).isEqualTo("Idle");
+    assertThat(ask(ScanContract.STATUS, new SubsystemStatus.Ask()).status()).isEqualTo("Idle");
     assertThatThrownBy(() -> ask(ScanContract.RESUME_SCAN, id))
         .isInstanceOfSatisfying(
-            Failure.class, f -> assertThat(f.code()).isEqualTo(FailureCode.CONFLICT));
+            KintsugiException.class, f -> assertThat(f.code()).isEqualTo(FailureCode.CONFLICT));
   }
 
   @Test
@@ -400,7 +402,7 @@ class ScanVerticleTest {
     assertThat(looks.poll(300, MILLISECONDS)).isNull();
     assertThat(ask(ScanContract.GET_SCAN, id).status()).isEqualTo("Started");
     near.policy.status = "Running";
-    near.policy.publish(near.world());
+    near.policy.publish(near.env());
     assertThat(next(ended).status()).isEqualTo("Completed");
   }
 
@@ -414,11 +416,11 @@ class ScanVerticleTest {
     disk.incarnation = "2".repeat(16);
     var changed =
         ask(OriginContract.LIST_ORIGINS, new OriginContract.ListOrigins()).origins().get(3);
-    near.world().bus().publish(OriginContract.ORIGIN_CHANGED, changed);
-    near.world().bus().publish(OriginContract.ORIGIN_CHANGED, changed);
+    near.env().bus().publish(OriginContract.ORIGIN_CHANGED, changed);
+    near.env().bus().publish(OriginContract.ORIGIN_CHANGED, changed);
     assertThat(next(ended).status()).isEqualTo("Completed");
     assertThat(damages()).hasSize(1);
-    assertThat(damages().getFirst().evidence()).isEqualTo(Evidence.MISSING);
+    assertThat(damages().getFirst().evidence()).isEqualTo(ShardStatus.MISSING);
     assertThat(damages().getFirst().attemptId())
         .isEqualTo(stored.segment().locations().get(3).attemptId());
     assertThat(near.catalog.scans).hasSize(2);
@@ -461,9 +463,9 @@ class ScanVerticleTest {
     deploy();
     next(looks);
     var id = near.catalog.scans.keySet().iterator().next();
-    assertThat(ask(ScanContract.STATUS, new Subsystem.Ask()).errorMessage()).isNull();
+    assertThat(ask(ScanContract.STATUS, new SubsystemStatus.Ask()).errorMessage()).isNull();
     assertThat(ask(ScanContract.PAUSE_SCAN, new ScanId(id)).status()).isEqualTo("Paused");
-    assertThat(ask(ScanContract.STATUS, new Subsystem.Ask()).errorMessage())
+    assertThat(ask(ScanContract.STATUS, new SubsystemStatus.Ask()).errorMessage())
         .startsWith(id + " is paused, and no other begins");
   }
 
@@ -474,9 +476,9 @@ class ScanVerticleTest {
     var vip = keep("vip", 900);
     deploy();
     scan("Deep");
-    assertThat(next(looks).question().leaf()).isEqualTo(vip.leaf());
+    assertThat(next(looks).request().leaf()).isEqualTo(vip.leaf());
     assertThat(near.origins.looks)
-        .allMatch(look -> look.question().bytesPerSecond() == 12_000_000 / 6);
+        .allMatch(look -> look.request().bytesPerSecond() == 12_000_000 / 6);
   }
 
   @Test
@@ -488,7 +490,7 @@ class ScanVerticleTest {
     var urgent = start("Quick", Priority.CRITICAL);
     near.policy.scan = oneLeafAtATime(List.of(), 0);
     near.policy.status = "Running";
-    near.policy.publish(near.world());
+    near.policy.publish(near.env());
     assertThat(next(ended).scanId()).isEqualTo(urgent);
     assertThat(next(ended).status()).isEqualTo("Completed");
   }
@@ -497,10 +499,10 @@ class ScanVerticleTest {
   @ValueSource(strings = {"Incremental", "Smart", "Targeted", "Sideways"})
   void otherStrategiesAreRefusedByName(String strategy) throws Exception {
     deploy();
-    var wish = new StartScan(strategy, "Quick", List.of(), false, null, Priority.LOW);
-    assertThatThrownBy(() -> ask(ScanContract.START_SCAN, wish))
+    var request = new StartScan(strategy, "Quick", List.of(), false, null, Priority.LOW);
+    assertThatThrownBy(() -> ask(ScanContract.START_SCAN, request))
         .isInstanceOfSatisfying(
-            Failure.class,
+            KintsugiException.class,
             failure -> {
               assertThat(failure.code()).isEqualTo(FailureCode.INVALID_REQUEST);
               assertThat(failure.text()).contains("strategy").contains(strategy);
@@ -511,7 +513,7 @@ class ScanVerticleTest {
   private void touched(
       String originId, List<String> changed, List<String> vanished, List<String> unsure) {
     var life = Objects.requireNonNull(near.origins.disk(originId).state().incarnation());
-    near.world()
+    near.env()
         .bus()
         .publish(
             OriginContract.FILES_CHANGED,

@@ -8,7 +8,7 @@ final class LockHolder {
   private LockHolder() {}
 
   public static void main(String[] arguments) throws IOException {
-    try (var _ = DataLock.take(Path.of(arguments[0]))) {
+    try (var _ = DataDirectoryLock.take(Path.of(arguments[0]))) {
       System.out.write('!');
       System.out.flush();
       System.in.transferTo(java.io.OutputStream.nullOutputStream());

@@ -1,5 +1,8 @@
 package io.kintsugi.sql;
 
+import io.kintsugi.sql.embedded.EmbeddedPgConfig;
+import io.kintsugi.sql.embedded.EmbeddedPgServer;
+import io.kintsugi.sql.embedded.PgBinaries;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -12,23 +15,23 @@ import java.util.concurrent.atomic.AtomicInteger;
 /// each. And for those who need a server of their own, a copy of one that was made once.
 public final class TestPostgres {
   /// Unpacked once per checkout, by whichever test JVM comes first.
-  static final Path BINARIES = Path.of("target", "postgres").toAbsolutePath();
+  public static final Path BINARIES = Path.of("target", "postgres").toAbsolutePath();
 
   private static final AtomicInteger COUNT = new AtomicInteger();
 
   private TestPostgres() {}
 
   /// A new empty database.
-  public static PgAddress freshDatabase() {
+  public static PgConnectionConfig freshDatabase() {
     return copied("template1");
   }
 
   /// A new database with the schema of this program and nothing in it.
-  public static PgAddress freshCatalog() {
+  public static PgConnectionConfig freshCatalog() {
     return copied(Schema.DATABASE);
   }
 
-  private static PgAddress copied(String template) {
+  private static PgConnectionConfig copied(String template) {
     var server = Holder.SERVER.address();
     var name = "test_" + COUNT.incrementAndGet();
     try (var connection = server.connect();
@@ -64,7 +67,7 @@ public final class TestPostgres {
   }
 
   /// A data directory with a database that no server runs on.
-  static Path template() {
+  public static Path template() {
     return Template.DATA;
   }
 
@@ -85,8 +88,8 @@ public final class TestPostgres {
     private static Path made() {
       try {
         var data = Files.createTempDirectory("kintsugi-template-");
-        var server = PgServer.start(PgSetup.of(data).withBinaries(BINARIES));
-        Migrations.apply(server.address());
+        var server = EmbeddedPgServer.start(EmbeddedPgConfig.of(data).withBinaries(BINARIES));
+        SchemaMigrator.apply(server.address());
         server.stop();
         Runtime.getRuntime().addShutdownHook(new Thread(() -> remove(data)));
         return data;
@@ -99,7 +102,7 @@ public final class TestPostgres {
   /// Removes a data directory that nobody uses any more.
   public static void remove(Path data) {
     try {
-      PrivateFiles.deleteTree(data);
+      OwnerOnlyFiles.deleteTree(data);
     } catch (IOException failure) {
       throw new UncheckedIOException(failure);
     }
@@ -110,18 +113,18 @@ public final class TestPostgres {
 
     private static String made() {
       var address = freshDatabase();
-      Migrations.apply(address);
+      SchemaMigrator.apply(address);
       return address.database();
     }
   }
 
   private static final class Holder {
-    static final PgServer SERVER = started();
+    static final EmbeddedPgServer SERVER = started();
 
-    private static PgServer started() {
+    private static EmbeddedPgServer started() {
       try {
         var data = Files.createTempDirectory("kintsugi-postgres-");
-        var server = PgServer.start(PgSetup.of(data).withBinaries(BINARIES));
+        var server = EmbeddedPgServer.start(EmbeddedPgConfig.of(data).withBinaries(BINARIES));
         quieten(server.address());
         Runtime.getRuntime()
             .addShutdownHook(
@@ -137,7 +140,7 @@ public final class TestPostgres {
 
     /// Whoever is at work in any database of a server counts in all of them: nobody is to be who
     /// was not asked.
-    private static void quieten(PgAddress address) {
+    private static void quieten(PgConnectionConfig address) {
       try (var connection = address.connect();
           var statement = connection.createStatement()) {
         statement.execute("ALTER SYSTEM SET autovacuum = off");

@@ -1,8 +1,0 @@
-package io.kintsugi;
-
-/// Which Kintsugi this is.
-public final class Version {
-  public static final String TEXT = "0.1.0";
-
-  private Version() {}
-}

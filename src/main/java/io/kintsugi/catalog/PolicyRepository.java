@@ -1,0 +1,88 @@
+package io.kintsugi.catalog;
+
+import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.ListPolicyRows;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRows;
+import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+
+/// Policies as named documents; each change names the version that it replaces.
+final class PolicyRepository {
+  private final Database db;
+
+  PolicyRepository(Database db) {
+    this.db = db;
+  }
+
+  Future<PolicyRows> list(ListPolicyRows request) {
+    return db.query("SELECT name, json, version FROM policy ORDER BY name")
+        .map(rows -> {
+          var policies = new ArrayList<PolicyRow>();
+          rows.forEach(row -> policies.add(policy(row)));
+          return new PolicyRows(policies);
+        });
+  }
+
+  /// Saved again with the same words after a lost answer, it is answered the same.
+  Future<PolicyRow> save(SavePolicyRow request) {
+    SqlIds.requireText("policy", request.json());
+    return db.tx(tx ->
+        replace(tx, request)
+            .compose(rows -> {
+              if (rows.size() == 0) {
+                return savedBefore(tx, request);
+              }
+              var saved = policy(rows.iterator().next());
+              var tick = new ChangeSequencer();
+              tick.change("policy-saved", saved);
+              return tick.take(tx).map(_ -> saved);
+            }));
+  }
+
+  private static Future<RowSet<Row>> replace(SqlConnection tx, SavePolicyRow request) {
+    if (request.replaces() == 0) {
+      return Database.run(
+          tx,
+          "INSERT INTO policy (name, json, version) VALUES ($1, $2, 1)"
+              + " ON CONFLICT DO NOTHING RETURNING name, json, version",
+          request.name(),
+          request.json());
+    }
+    return Database.run(
+        tx,
+        "UPDATE policy SET json = $2, version = version + 1"
+            + " WHERE name = $1 AND version = $3 RETURNING name, json, version",
+        request.name(),
+        request.json(),
+        request.replaces());
+  }
+
+  private static Future<PolicyRow> savedBefore(SqlConnection tx, SavePolicyRow request) {
+    return Database.run(
+            tx,
+            "SELECT name, json, version FROM policy"
+                + " WHERE name = $1 AND json = $2 AND version = $3",
+            request.name(),
+            request.json(),
+            request.replaces() + 1)
+        .map(rows -> {
+          if (rows.size() == 0) {
+            throw SqlIds.conflict(
+                "policy",
+                "policy " + request.name() + " does not have version " + request.replaces());
+          }
+          return policy(rows.iterator().next());
+        });
+  }
+
+  private static PolicyRow policy(Row row) {
+    return new PolicyRow(row.getString("name"), row.getString("json"), row.getLong("version"));
+  }
+}

@@ -1,0 +1,89 @@
+package io.kintsugi.catalog.bucket;
+
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.contract.catalog.CatalogContract.ChangeBucket;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.core.Pure;
+import java.util.Set;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/// What a bucket may be called, and how it is kept unless somebody says otherwise.
+@Pure
+public final class BucketValidator {
+  private static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]");
+
+  /// Host names have none of these, and buckets are to be parts of some.
+  private static final Pattern NO_HOST = Pattern.compile("\\.\\.|\\.-|-\\.");
+
+  private static final Pattern IPV4 = Pattern.compile("[0-9]+(\\.[0-9]+){3}");
+
+  /// Buckets of the system's own: no client can make or see another that begins like them.
+  private static final Set<String> SYSTEM = Set.of(".blocks", ".trees");
+
+  private static final Set<String> CLASSES = Set.of("critical", "important", "standard");
+  private static final Set<String> SHORTAGES = Set.of("degrade", "refuse");
+  private static final Set<String> STRATEGIES =
+      Set.of(
+          "RoundRobin",
+          "SizeBased",
+          "LeastLoaded",
+          "CostAware",
+          "LatencyAware",
+          "Replicated",
+          "ConsistentHash");
+
+  private BucketValidator() {}
+
+  public static ErasureLayout layoutFor(int originCount) {
+    return switch (originCount) {
+      case 0, 1 -> new ErasureLayout(1, 0);
+      case 2 -> new ErasureLayout(1, 1);
+      case 3 -> new ErasureLayout(2, 1);
+      case 4 -> new ErasureLayout(2, 2);
+      case 5 -> new ErasureLayout(3, 2);
+      case 6, 7 -> new ErasureLayout(4, 2);
+      default -> new ErasureLayout(6, 2);
+    };
+  }
+
+  static @Nullable String warning(ErasureLayout layout) {
+    return layout.m() == 0 ? layout + " survives no loss" : null;
+  }
+
+  public static void requireName(String name) {
+    boolean good =
+        SYSTEM.contains(name)
+            || (NAME.matcher(name).matches()
+                && !NO_HOST.matcher(name).find()
+                && !IPV4.matcher(name).matches());
+    if (!good) {
+      throw SqlIds.invalid(
+          "a bucket's name is 3 to 63 of a-z, 0-9, '.' and '-', begins and ends with a letter or"
+              + " digit, as does what is between dots, and is no IP address");
+    }
+  }
+
+  static void requireClass(String bucketClass) {
+    requireOneOf("class", bucketClass, CLASSES);
+  }
+
+  static void requireChange(ChangeBucket change) {
+    VersioningMode.requireWord(change.versioning());
+    if (change.bucketClass() != null) {
+      requireClass(change.bucketClass());
+    }
+    if (change.strategy() != null) {
+      requireOneOf("strategy", change.strategy(), STRATEGIES);
+    }
+    if (change.onShortage() != null) {
+      requireOneOf("on_shortage", change.onShortage(), SHORTAGES);
+    }
+  }
+
+  private static void requireOneOf(String what, String word, Set<String> words) {
+    if (!words.contains(word)) {
+      throw SqlIds.invalid(what + " must be one of " + words.stream().sorted().toList());
+    }
+  }
+}

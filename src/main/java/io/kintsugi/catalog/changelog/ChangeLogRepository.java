@@ -1,0 +1,166 @@
+package io.kintsugi.catalog.changelog;
+
+import io.kintsugi.catalog.db.CatalogRollbackDetector;
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.contract.JournalContract;
+import io.kintsugi.contract.JournalContract.Reach;
+import io.kintsugi.contract.catalog.CatalogContract.Committed;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ChangesMade;
+import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// The changes in their order, for the journal to read; and waiting until it has them.
+public final class ChangeLogRepository {
+  private static final Logger LOG = LoggerFactory.getLogger(ChangeLogRepository.class);
+  private static final int MAX = 10_000;
+
+  /// Changes made within this time are hinted at once: a journal's record follows within a second.
+  private static final Duration HINT_DELAY = Duration.ofMillis(200);
+
+  private static final String STATE =
+      "SELECT c.cluster_id, k.seq, (SELECT coalesce(min(h.seq), k.seq + 1) FROM change h),"
+          + " (SELECT coalesce(max(b.m), 0)::int FROM bucket b), EXISTS (SELECT FROM rebuild)"
+          + " FROM cluster c, clock k";
+
+  private static final String READ =
+      "SELECT seq, kind, at, body::text FROM change WHERE seq > $1 ORDER BY seq LIMIT $2";
+
+  private final Database db;
+  private final RuntimeEnvironment env;
+  private final CatalogFence guard;
+  private final CatalogRollbackDetector progress;
+  private final boolean journalled;
+  private boolean hinting;
+
+  public ChangeLogRepository(
+      Database db,
+      RuntimeEnvironment env,
+      CatalogFence guard,
+      CatalogRollbackDetector progress,
+      boolean journalled) {
+    this.db = db;
+    this.env = env;
+    this.guard = guard;
+    this.progress = progress;
+    this.journalled = journalled;
+  }
+
+  public Future<JournalState> state(GetJournalState request) {
+    return db.query(STATE)
+        .map(rows -> {
+          var row = rows.iterator().next();
+          return new JournalState(
+              row.getString(0),
+              row.getLong(1),
+              row.getLong(2),
+              row.getInteger(3),
+              row.getBoolean(4),
+              guard.state());
+        });
+  }
+
+  public Future<CatalogJournalContract.Changes> read(ReadChanges request) {
+    if (request.max() < 1 || request.max() > MAX || request.bytesMax() < 1) {
+      throw SqlIds.invalid("max must be 1 to " + MAX);
+    }
+    // Who asks for what comes after a change has that one.
+    progress.made(request.afterSeq(), progress.known());
+    return db.query(READ, request.afterSeq(), request.max() + 1L)
+        .compose(rows -> rows.size() == 0 ? end() : Future.succeededFuture(page(request, rows)));
+  }
+
+  /// Nothing new: if the catalog ends there, and not before.
+  private Future<CatalogJournalContract.Changes> end() {
+    var known = progress.known();
+    return db.query("SELECT seq FROM clock")
+        .map(rows -> {
+          progress.met(rows.iterator().next().getLong(0), known);
+          progress.requireCurrent();
+          return new CatalogJournalContract.Changes(List.of(), false);
+        });
+  }
+
+  private static CatalogJournalContract.Changes page(ReadChanges request, RowSet<Row> rows) {
+    var changes = new ArrayList<Change>();
+    long bytes = 0;
+    for (var row : rows) {
+      var body = row.getString(3);
+      if (changes.size() == request.max()
+          || (bytes + body.length() > request.bytesMax() && !changes.isEmpty())) {
+        return new CatalogJournalContract.Changes(changes, true);
+      }
+      bytes += body.length();
+      changes.add(
+          new Change(row.getLong(0), row.getString(1), row.getOffsetDateTime(2).toInstant(), body));
+    }
+    return new CatalogJournalContract.Changes(changes, false);
+  }
+
+  /// Passes on an answer about a change whose shards tell of it until the journal does.
+  public <A> A hinted(A response) {
+    if (journalled && !hinting) {
+      hinting = true;
+      env.after(
+          HINT_DELAY,
+          () -> {
+            hinting = false;
+            env.bus().publish(CatalogJournalContract.CHANGES_MADE, new ChangesMade());
+          });
+    }
+    return response;
+  }
+
+  /// Passes on that a commit was refused, once the journal knows: the shards of a write that was
+  /// refused may lie whole on the origins, and must not be taken for a version.
+  public Future<Committed> refused(Throwable cause) {
+    var failure = KintsugiException.from(cause);
+    return switch (failure.code()) {
+      case PRECONDITION_FAILED, CONFLICT, NOT_FOUND ->
+          reached(new EmptyResponse()).compose(_ -> Future.<Committed>failedFuture(failure));
+      default -> Future.failedFuture(failure);
+    };
+  }
+
+  /// Holds back an answer until whatever was committed before lies on enough origins: nothing else
+  /// would tell of it once the catalog is lost.
+  public <A> Future<A> reached(A response) {
+    if (!journalled) {
+      return Future.succeededFuture(response);
+    }
+    return env.bus()
+        .request(JournalContract.REACH, new Reach())
+        .map(_ -> {
+          CrashPoint.JOURNAL_REACHED.pass();
+          return response;
+        })
+        .recover(cause -> {
+          var failure = KintsugiException.from(cause);
+          LOG.warn("change not in the journal yet: {}", failure.text());
+          return Future.failedFuture(
+              new KintsugiException(
+                  FailureCode.TIMEOUT,
+                  "it is recorded in the catalog, but not on the origins yet ("
+                      + failure.text()
+                      + "); the same question again is answered once it is",
+                  Map.of("what", "journal")));
+        });
+  }
+}

@@ -1,0 +1,5 @@
+/// Describe this package.
+@NullMarked
+package io.kintsugi.catalog.db;
+
+import org.jspecify.annotations.NullMarked;

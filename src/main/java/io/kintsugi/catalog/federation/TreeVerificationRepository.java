@@ -1,0 +1,109 @@
+package io.kintsugi.catalog.federation;
+
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.contract.TreeMaintenanceContract.Verification;
+import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
+import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecords;
+import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
+import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.ListRotten;
+import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.LoadVerifications;
+import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.SaveVerification;
+import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.Verifications;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.JsonCodec;
+import io.vertx.core.Future;
+import java.util.ArrayList;
+import java.util.Objects;
+
+/// How far the files of federated buckets are verified, and which are rotten. As what was read of
+/// files, it was found out by looking and is found again: the journal does not have it.
+public final class TreeVerificationRepository {
+  private static final int PAGE_MAX = 1_000;
+
+  /// The lease runs on PostgreSQL's clock.
+  private static final String SAVE =
+      "INSERT INTO tree_verification AS v (tree, holder, lease_until, body)"
+          + " VALUES ($1, $2, now() + $3 * interval '1 ms', $4::text::jsonb)"
+          + " ON CONFLICT (tree) DO UPDATE SET holder = excluded.holder,"
+          + " lease_until = excluded.lease_until, body = excluded.body"
+          + " WHERE v.holder = excluded.holder OR v.lease_until <= now()";
+
+  private final Database db;
+
+  public TreeVerificationRepository(Database db) {
+    this.db = db;
+  }
+
+  public Future<EmptyResponse> save(SaveVerification request) {
+    var json = JsonCodec.text(request.verification());
+    SqlIds.requireText("verification", json);
+    return db.query(
+            SAVE,
+            request.verification().bucket(),
+            request.holder(),
+            (double) request.leaseMillis(),
+            json)
+        .map(rows -> {
+          if (rows.rowCount() == 0) {
+            throw SqlIds.conflict("lease", "another node verifies it");
+          }
+          return new EmptyResponse();
+        });
+  }
+
+  public Future<Verifications> load(LoadVerifications request) {
+    return db.query("SELECT body::text FROM tree_verification ORDER BY tree")
+        .map(rows -> {
+          var found = new ArrayList<Verification>();
+          rows.forEach(row -> found.add(JsonCodec.decode(row.getString(0), Verification.class)));
+          return new Verifications(found);
+        });
+  }
+
+  public Future<FileRecords> rotten(ListRotten request) {
+    return db.query(
+            "SELECT "
+                + FileMetadataRepository.COLUMNS
+                + " FROM tree_file f WHERE f.rot_sha256 IS NOT NULL"
+                + " AND (f.origin_id, f.path) > ($1::text, $2::text)"
+                + " ORDER BY f.origin_id, f.path LIMIT $3",
+            Objects.requireNonNullElse(request.afterOriginId(), ""),
+            Objects.requireNonNullElse(request.afterPath(), ""),
+            Math.clamp(request.max(), 1, PAGE_MAX))
+        .map(rows -> {
+          var records = new ArrayList<FileRecord>();
+          rows.forEach(row -> records.add(FileMetadataRepository.record(row)));
+          return new FileRecords(records);
+        });
+  }
+
+  /// Nothing is said of a file of which that state is known already.
+  public Future<FileRecord> expect(SaveFileRecord request) {
+    SqlIds.requireText("path", request.path());
+    var stamp = request.stamp();
+    return db.query(
+            "INSERT INTO tree_file AS f"
+                + " (origin_id, path, size_bytes, modified, tag, sha256, verified)"
+                + " VALUES ($1, $2, $3, $4, $5, $6, 'epoch')"
+                + " ON CONFLICT (origin_id, path) DO UPDATE SET"
+                + " size_bytes = excluded.size_bytes, modified = excluded.modified,"
+                + " tag = excluded.tag, sha256 = excluded.sha256, verified = excluded.verified,"
+                + " rot_sha256 = NULL"
+                + " WHERE f.size_bytes <> excluded.size_bytes OR f.modified <> excluded.modified",
+            request.originId(),
+            request.path(),
+            stamp.sizeBytes(),
+            stamp.modified().toString(),
+            stamp.tag(),
+            request.sha256())
+        .compose(_ ->
+            db.query(
+                "SELECT "
+                    + FileMetadataRepository.COLUMNS
+                    + " FROM tree_file f WHERE f.origin_id = $1 AND f.path = $2",
+                request.originId(),
+                request.path()))
+        .map(rows -> FileMetadataRepository.record(rows.iterator().next()));
+  }
+}

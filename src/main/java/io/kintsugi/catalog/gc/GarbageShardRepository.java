@@ -1,0 +1,256 @@
+package io.kintsugi.catalog.gc;
+
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.UnnestParameters;
+import io.kintsugi.catalog.object.WriteSessionRepository;
+import io.kintsugi.contract.catalog.CatalogGcContract;
+import io.kintsugi.contract.catalog.CatalogGcContract.ConfirmGone;
+import io.kintsugi.contract.catalog.CatalogGcContract.ListRemnants;
+import io.kintsugi.contract.catalog.CatalogGcContract.Remnant;
+import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
+import io.kintsugi.contract.catalog.CatalogGcContract.SegmentsRetired;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.UUID;
+
+/// Shards that nobody needs any more, from the end of the grace to the word of their origin that
+/// they are gone. A dead segment and its version stay as long as anything may lie somewhere in
+/// their name, so that what a stale origin brings back is known for what it is.
+public final class GarbageShardRepository {
+  private static final int PAGE_MAX = 1000;
+
+  /// A segment is retired only once its commit cannot be asked for again: else a commit whose
+  /// answer was lost could be taken for a new one.
+  private static final String DUE =
+      """
+      SELECT s.write_id FROM segment s
+        LEFT JOIN write_session w
+          ON w.session_id = left(replace(s.write_id::text, '-', ''), 16)
+       WHERE NOT s.live AND NOT s.retired AND s.died <= now() - $1 * interval '1 ms'
+         AND (w.session_id IS NULL OR w.closed IS NOT NULL
+              OR ('x' || right(replace(s.write_id::text, '-', ''), 16))::bit(64)::bigint
+                 BETWEEN 0 AND w.low_water - 1)
+       ORDER BY s.died LIMIT $2 FOR UPDATE OF s SKIP LOCKED
+      """;
+
+  private static final String RETIRE =
+      """
+      WITH retired AS (
+        UPDATE segment SET retired = true WHERE write_id = ANY($1::uuid[])
+        RETURNING write_id, died
+      ), gone AS (
+        DELETE FROM location WHERE write_id = ANY($1::uuid[])
+        RETURNING write_id, shard_index, attempt_id, origin_id, origin_incarnation, container,
+                  length
+      )
+      INSERT INTO remnant (write_id, shard_index, attempt_id, origin_id, origin_incarnation,
+                           container, length, since)
+      SELECT g.write_id, shard_index, attempt_id, origin_id, origin_incarnation, container, length,
+             died
+        FROM gone g JOIN retired r USING (write_id)
+      ON CONFLICT DO NOTHING
+      """;
+
+  /// Of origins that were removed or replaced since: what lay there is out of anybody's reach. From
+  /// one life of an origin to the next by the index, not over all that waits to be removed.
+  static final String OUT_OF_REACH =
+      """
+      WITH RECURSIVE place AS (
+        (SELECT origin_id, origin_incarnation FROM remnant
+          ORDER BY origin_id, origin_incarnation LIMIT 1)
+        UNION ALL
+        SELECT n.origin_id, n.origin_incarnation FROM place p CROSS JOIN LATERAL (
+          SELECT origin_id, origin_incarnation FROM remnant
+           WHERE (origin_id, origin_incarnation) > (p.origin_id, p.origin_incarnation)
+           ORDER BY origin_id, origin_incarnation LIMIT 1) n
+      )
+      SELECT r.write_id
+        FROM place p LEFT JOIN origin o USING (origin_id) CROSS JOIN LATERAL (
+             SELECT write_id FROM remnant
+              WHERE origin_id = p.origin_id AND origin_incarnation = p.origin_incarnation
+              LIMIT $1) r
+       WHERE o.origin_id IS NULL OR o.state = 'removed' OR o.incarnation <> p.origin_incarnation
+       LIMIT $1
+      """;
+
+  private static final String FORGET_OUT_OF_REACH =
+      """
+      DELETE FROM remnant r WHERE r.write_id = ANY($1::uuid[]) AND NOT EXISTS (
+        SELECT FROM origin o WHERE o.origin_id = r.origin_id AND o.state <> 'removed'
+           AND o.incarnation = r.origin_incarnation)
+      """;
+
+  private static final String LIST =
+      """
+      SELECT write_id, shard_index, attempt_id, container IS NOT NULL, length FROM remnant
+       WHERE origin_id = $1 AND origin_incarnation = $2 AND since <= now() - $3 * interval '1 ms'
+       ORDER BY since, write_id, shard_index, attempt_id OFFSET $4 LIMIT $5
+      """;
+
+  private static final String LOCK_SEGMENTS =
+      "SELECT write_id FROM segment WHERE write_id = ANY($1::uuid[]) ORDER BY write_id FOR UPDATE";
+
+  private static final String CONFIRM =
+      """
+      DELETE FROM remnant r
+       USING unnest($3::uuid[], $4::int[], $5::uuid[]) AS u(write_id, shard_index, attempt_id)
+       WHERE r.write_id = u.write_id AND r.shard_index = u.shard_index
+         AND r.attempt_id = u.attempt_id AND r.origin_id = $1 AND r.origin_incarnation = $2
+      RETURNING r.container, r.since
+      """;
+
+  /// A pack into which no row points any more was the last time needed when its last shard died.
+  private static final String NOTE_EMPTIED =
+      """
+      INSERT INTO unreferenced (origin_id, name, first_seen)
+      SELECT $1, u.name, max(u.since)
+        FROM unnest($2::text[], $3::timestamptz[]) AS u(name, since)
+       WHERE NOT EXISTS (SELECT FROM location l WHERE l.origin_id = $1 AND l.container = u.name)
+         AND NOT EXISTS (SELECT FROM remnant r WHERE r.origin_id = $1 AND r.container = u.name)
+       GROUP BY u.name ORDER BY u.name
+      ON CONFLICT DO NOTHING
+      """;
+
+  static final String COUNT =
+      """
+      INSERT INTO collected (origin_id, names, bytes) VALUES ($1, $2, $3)
+      ON CONFLICT (origin_id) DO UPDATE
+         SET names = collected.names + excluded.names, bytes = collected.bytes + excluded.bytes
+      """;
+
+  private final Database db;
+  private final long graceMillis;
+
+  public GarbageShardRepository(Database db, long graceMillis) {
+    this.db = db;
+    this.graceMillis = graceMillis;
+  }
+
+  public Future<SegmentsRetired> retire(RetireSegments request) {
+    requireMax(request.max());
+    return db.tx(WriteSessionRepository::settleExpired)
+        .compose(_ -> db.tx(tx -> forgetOutOfReach(tx)))
+        .compose(_ -> db.tx(tx -> TombstonePurger.dropBare(tx, graceMillis)))
+        .compose(bare -> db.tx(TaskHistoryPurger::drop).map(old -> bare || old))
+        .compose(more ->
+            db.tx(tx ->
+                    GcLeaseRepository.require(tx, request.epoch())
+                        .compose(_ -> Database.run(tx, DUE, (double) graceMillis, request.max()))
+                        .compose(rows -> retire(tx, TombstonePurger.ids(rows))))
+                .onSuccess(count -> {
+                  if (count > 0) {
+                    CrashPoint.RETIRE_MADE.pass();
+                  }
+                })
+                .map(count -> new SegmentsRetired(count, more || count == request.max())));
+  }
+
+  private static Future<Long> retire(SqlConnection tx, UUID[] ids) {
+    if (ids.length == 0) {
+      return Future.succeededFuture(0L);
+    }
+    return Database.run(tx, RETIRE, (Object) ids)
+        .onSuccess(_ -> CrashPoint.RETIRE_OPEN.pass())
+        .map((long) ids.length);
+  }
+
+  private static Future<Void> forgetOutOfReach(SqlConnection tx) {
+    return Database.run(tx, OUT_OF_REACH, PAGE_MAX)
+        .compose(rows -> {
+          Object ids = TombstonePurger.ids(rows);
+          return rows.size() == 0
+              ? Future.succeededFuture()
+              : Database.run(tx, LOCK_SEGMENTS, ids)
+                  .compose(_ -> Database.run(tx, FORGET_OUT_OF_REACH, ids))
+                  .compose(_ -> TombstonePurger.drop(tx, ids));
+        });
+  }
+
+  public Future<CatalogGcContract.Remnants> list(ListRemnants request) {
+    requireMax(request.max());
+    return db.tx(tx ->
+            GcLeaseRepository.require(tx, request.epoch())
+                .compose(_ ->
+                    Database.run(
+                        tx,
+                        LIST,
+                        request.originId(),
+                        request.incarnation(),
+                        (double) graceMillis,
+                        request.skip(),
+                        request.max())))
+        .map(rows -> {
+          var remnants = new ArrayList<Remnant>();
+          for (var row : rows) {
+            remnants.add(
+                new Remnant(
+                    SqlIds.hex(row.getUUID(0)),
+                    row.getInteger(1),
+                    SqlIds.hex(row.getUUID(2)),
+                    row.getBoolean(3),
+                    row.getLong(4)));
+          }
+          return new CatalogGcContract.Remnants(remnants);
+        });
+  }
+
+  /// Segments are locked first: of two origins that confirm at once, the second sees what the first
+  /// took away.
+  public Future<EmptyResponse> confirm(ConfirmGone request) {
+    requireMax(request.remnants().size());
+    var grid =
+        new UnnestParameters(
+            UnnestParameters.Type.ID, UnnestParameters.Type.INT, UnnestParameters.Type.ID);
+    for (var remnant : request.remnants()) {
+      grid.add(
+          SqlIds.uuid(remnant.writeId()), remnant.shardIndex(), SqlIds.uuid(remnant.attemptId()));
+    }
+    Object ids =
+        request.remnants().stream()
+            .map(remnant -> SqlIds.uuid(remnant.writeId()))
+            .distinct()
+            .toArray(UUID[]::new);
+    long names = request.remnants().stream().filter(remnant -> !remnant.packed()).count();
+    return db.tx(tx ->
+            Database.run(tx, LOCK_SEGMENTS, ids)
+                .compose(_ ->
+                    Database.run(
+                        tx, CONFIRM, grid.values(request.originId(), request.incarnation())))
+                .compose(confirmed ->
+                    Future.all(
+                            TombstonePurger.drop(tx, ids),
+                            noteEmptied(tx, request.originId(), confirmed))
+                        .map(confirmed.rowCount()))
+                .compose(confirmed ->
+                    confirmed == 0
+                        ? Future.succeededFuture()
+                        : Database.run(tx, COUNT, request.originId(), names, request.freedBytes()))
+                .onSuccess(_ -> CrashPoint.CONFIRM_OPEN.pass()))
+        .onSuccess(_ -> CrashPoint.CONFIRM_MADE.pass())
+        .map(_ -> new EmptyResponse());
+  }
+
+  private static Future<?> noteEmptied(SqlConnection tx, String originId, RowSet<Row> confirmed) {
+    var grid = new UnnestParameters(UnnestParameters.Type.TEXT, UnnestParameters.Type.TIME);
+    for (var row : confirmed) {
+      if (row.getString(0) != null) {
+        grid.add(row.getString(0), row.getOffsetDateTime(1));
+      }
+    }
+    return grid.isEmpty()
+        ? Future.succeededFuture()
+        : Database.run(tx, NOTE_EMPTIED, grid.values(originId));
+  }
+
+  static void requireMax(int max) {
+    if (max < 1 || max > PAGE_MAX) {
+      throw SqlIds.invalid("max must be 1 to " + PAGE_MAX);
+    }
+  }
+}

@@ -1,0 +1,153 @@
+package io.kintsugi.catalog.gc;
+
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.UnnestParameters;
+import io.kintsugi.catalog.object.WriteSessionRepository;
+import io.kintsugi.catalog.scan.PartitionScanRepository;
+import io.kintsugi.contract.catalog.CatalogScanContract;
+import io.kintsugi.contract.catalog.CatalogScanContract.NoteUnreferenced;
+import io.kintsugi.format.StoragePaths;
+import io.kintsugi.format.StoragePaths.ShardName;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+
+/// Names that lie on an origin and stand in no row. One becomes an orphan only when nothing can
+/// come to point to it any more, and the grace since it was first seen has passed, on PostgreSQL's
+/// clock.
+public final class OrphanCandidateRepository {
+  private static final int NAMES_MAX = 10_000;
+
+  /// `$1` origin; of the names `$2`, those that a row bears out, dead segments included. A row that
+  /// names a pack speaks of no file.
+  private static final String REFERENCED =
+      """
+      SELECT u.name
+        FROM unnest($2::text[], $3::uuid[], $4::int[], $5::uuid[])
+             AS u(name, write_id, shard_index, attempt_id)
+        JOIN location l ON l.write_id = u.write_id AND l.shard_index = u.shard_index
+                       AND l.attempt_id = u.attempt_id AND l.origin_id = $1
+                       AND l.container IS NULL
+      UNION
+      SELECT u.name
+        FROM unnest($2::text[], $3::uuid[], $4::int[], $5::uuid[])
+             AS u(name, write_id, shard_index, attempt_id)
+        JOIN remnant d ON d.write_id = u.write_id AND d.shard_index = u.shard_index
+                      AND d.attempt_id = u.attempt_id AND d.origin_id = $1
+                      AND d.container IS NULL
+      """;
+
+  private static final String FORGET =
+      "DELETE FROM unreferenced WHERE origin_id = $1 AND name = ANY($2::text[])"
+          + " AND state = 'seen'";
+
+  private static final String REMEMBER =
+      "INSERT INTO unreferenced (origin_id, name)"
+          + " SELECT $1, name FROM unnest($2::text[]) AS u(name) ORDER BY 2 ON CONFLICT DO NOTHING";
+
+  /// `$3`, `$4`: session and counter of the attempt that wrote the name.
+  private static final String ORPHANS =
+      """
+      SELECT u.name
+        FROM unnest($2::text[], $3::text[], $4::bigint[]) AS u(name, session_id, counter)
+        JOIN unreferenced r ON r.origin_id = $1 AND r.name = u.name
+        JOIN write_session w ON w.session_id = u.session_id
+       WHERE (w.closed IS NOT NULL OR (u.counter >= 0 AND u.counter < w.low_water))
+         AND r.first_seen <= now() - $5 * interval '1 ms'
+       ORDER BY 1
+      """;
+
+  private final Database db;
+  private final long graceMillis;
+
+  public OrphanCandidateRepository(Database db, long graceMillis) {
+    this.db = db;
+    this.graceMillis = graceMillis;
+  }
+
+  /// Sessions that expired are closed first: from then on nothing of theirs can be committed, and
+  /// only then is the look at the rows the last word.
+  public Future<CatalogScanContract.Orphans> note(NoteUnreferenced request) {
+    if (request.names().size() > NAMES_MAX) {
+      throw SqlIds.invalid("at most " + NAMES_MAX + " names at once");
+    }
+    request.names().forEach(name -> SqlIds.requireText("name", name));
+    PartitionScanRepository.leaf(request.leaf());
+    return db.tx(tx ->
+        WriteSessionRepository.closeExpired(tx)
+            .compose(closed ->
+                Database.run(tx, REFERENCED, known(request).values(request.originId()))
+                    .compose(rows -> noteRest(tx, request, rows))
+                    .compose(orphans ->
+                        WriteSessionRepository.noteClosed(tx, List.of(closed)).map(orphans))));
+  }
+
+  private static UnnestParameters known(NoteUnreferenced request) {
+    var grid =
+        new UnnestParameters(
+            UnnestParameters.Type.TEXT,
+            UnnestParameters.Type.ID,
+            UnnestParameters.Type.INT,
+            UnnestParameters.Type.ID);
+    for (var name : request.names()) {
+      parse(name)
+          .ifPresent(shard ->
+              grid.add(
+                  name,
+                  SqlIds.uuid(shard.writeId().toString()),
+                  shard.index(),
+                  SqlIds.uuid(shard.attemptId().toString())));
+    }
+    return grid;
+  }
+
+  private Future<CatalogScanContract.Orphans> noteRest(
+      SqlConnection tx, NoteUnreferenced request, RowSet<Row> referenced) {
+    var forgotten = new HashSet<String>();
+    referenced.forEach(row -> forgotten.add(row.getString(0)));
+    var rest = request.names().stream().filter(n -> !forgotten.contains(n)).distinct().toList();
+    var origin = request.originId();
+    return Database.run(tx, FORGET, origin, forgotten.toArray(String[]::new))
+        .compose(_ -> Database.run(tx, REMEMBER, origin, rest.toArray(String[]::new)))
+        .compose(_ -> orphans(tx, origin, rest));
+  }
+
+  private Future<CatalogScanContract.Orphans> orphans(
+      SqlConnection tx, String origin, List<String> names) {
+    var shards = new ArrayList<String>();
+    var sessions = new ArrayList<String>();
+    var counters = new ArrayList<Long>();
+    for (var name : names) {
+      parse(name)
+          .ifPresent(shard -> {
+            shards.add(name);
+            sessions.add(shard.attemptId().toString().substring(0, 16));
+            counters.add(shard.attemptId().counter());
+          });
+    }
+    return Database.run(
+            tx,
+            ORPHANS,
+            origin,
+            shards.toArray(String[]::new),
+            sessions.toArray(String[]::new),
+            counters.toArray(Long[]::new),
+            (double) graceMillis)
+        .map(rows -> {
+          var orphans = new ArrayList<String>();
+          rows.forEach(row -> orphans.add(row.getString(0)));
+          return new CatalogScanContract.Orphans(orphans);
+        });
+  }
+
+  /// Takes a path within the origin, or a name within its leaf.
+  private static Optional<ShardName> parse(String name) {
+    return name.indexOf('/') < 0 ? StoragePaths.parseFileName(name) : StoragePaths.parse(name);
+  }
+}

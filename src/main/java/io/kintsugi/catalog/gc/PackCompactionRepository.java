@@ -1,0 +1,248 @@
+package io.kintsugi.catalog.gc;
+
+import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.UnnestParameters;
+import io.kintsugi.catalog.object.CommitDecision;
+import io.kintsugi.catalog.object.WriteSessionRepository;
+import io.kintsugi.contract.catalog.CatalogGcContract;
+import io.kintsugi.contract.catalog.CatalogGcContract.FindSparse;
+import io.kintsugi.contract.catalog.CatalogGcContract.MoveRecords;
+import io.kintsugi.contract.catalog.CatalogGcContract.PackSeen;
+import io.kintsugi.contract.catalog.CatalogGcContract.RecordMove;
+import io.kintsugi.contract.catalog.CatalogGcContract.RecordsMoved;
+import io.kintsugi.contract.catalog.CatalogGcContract.SparsePack;
+import io.kintsugi.contract.catalog.CatalogHealContract.Move;
+import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+
+/// Packs of which little lives, and pointing what lives in them elsewhere.
+public final class PackCompactionRepository {
+  private static final int PACKS_MAX = 64;
+  private static final int MOVES_MAX = 1000;
+
+  /// Each step is taken once, whatever the planner thinks of tables it does not know.
+  private static final String FIND =
+      """
+      WITH live AS MATERIALIZED (
+        SELECT l.container, sum(l.length)::bigint AS bytes, count(*) AS records
+          FROM location l JOIN segment s USING (write_id)
+         WHERE l.origin_id = $1 AND l.origin_incarnation = $2 AND l.container = ANY($3::text[])
+           AND l.state = 'landed' AND s.live
+         GROUP BY l.container
+      )
+      SELECT u.name, u.size, v.bytes, v.records
+        FROM unnest($3::text[], $4::bigint[]) AS u(name, size)
+        JOIN live v ON v.container = u.name
+       WHERE v.bytes * 100 < u.size * $5
+         AND NOT EXISTS (SELECT FROM unreferenced r WHERE r.origin_id = $1 AND r.name = u.name
+                            AND r.state <> 'seen')
+       ORDER BY v.bytes, u.name
+      """;
+
+  /// Their death waits; who is dying, or being mended, is left out.
+  private static final String LOCK_LIVE =
+      "SELECT write_id FROM segment WHERE write_id = ANY($1::uuid[]) AND live"
+          + " ORDER BY write_id FOR SHARE SKIP LOCKED";
+
+  /// What a row pointed to until now is a remnant. A row that points to the copy already was moved
+  /// by this very question, asked before.
+  private static final String MOVE =
+      """
+      WITH wish AS (
+        SELECT * FROM unnest($4::uuid[], $5::int[], $6::uuid[], $7::uuid[], $8::text[],
+                             $9::bigint[], $10::bigint[])
+               AS w(write_id, shard_index, old_attempt, attempt_id, container, at_offset, length)
+      ), before AS (
+        SELECT w.write_id FROM wish w JOIN location l USING (write_id, shard_index, attempt_id)
+      ), moved AS (
+        UPDATE location l
+           SET attempt_id = w.attempt_id, container = w.container, at_offset = w.at_offset
+          FROM wish w
+         WHERE l.write_id = w.write_id AND l.shard_index = w.shard_index
+           AND l.attempt_id = w.old_attempt AND l.origin_id = $1 AND l.origin_incarnation = $2
+           AND l.container = $3 AND l.length = w.length AND l.state = 'landed'
+        RETURNING l.write_id, l.shard_index, w.old_attempt
+      ), left_behind AS (
+        INSERT INTO remnant (write_id, shard_index, attempt_id, origin_id, origin_incarnation,
+                             container, length, since)
+        SELECT l.write_id, l.shard_index, l.attempt_id, l.origin_id, l.origin_incarnation,
+               l.container, l.length, now()
+          FROM moved m JOIN location l ON l.write_id = m.write_id
+               AND l.shard_index = m.shard_index AND l.attempt_id = m.old_attempt
+        ON CONFLICT DO NOTHING
+      )
+      SELECT write_id, shard_index, true AS now FROM moved
+      UNION ALL SELECT write_id, 0, false FROM before
+      """;
+
+  private final Database db;
+
+  public PackCompactionRepository(Database db) {
+    this.db = db;
+  }
+
+  public Future<CatalogGcContract.SparsePacks> find(FindSparse request) {
+    if (request.packs().size() > PACKS_MAX) {
+      throw SqlIds.invalid("at most " + PACKS_MAX + " packs at once");
+    }
+    if (request.livePercent() < 0 || request.livePercent() > 100) {
+      throw SqlIds.invalid("a share is 0 to 100 %");
+    }
+    return db.query(
+            FIND,
+            request.originId(),
+            request.incarnation(),
+            request.packs().stream().map(PackSeen::name).toArray(String[]::new),
+            request.packs().stream().map(PackSeen::sizeBytes).toArray(Long[]::new),
+            request.livePercent())
+        .map(rows -> {
+          var packs = new ArrayList<SparsePack>();
+          rows.forEach(row ->
+              packs.add(
+                  new SparsePack(
+                      row.getString(0), row.getLong(1), row.getLong(2), row.getLong(3))));
+          return new CatalogGcContract.SparsePacks(packs);
+        });
+  }
+
+  /// Lease, session, segments: the order in which everybody locks.
+  public Future<RecordsMoved> move(MoveRecords request) {
+    if (request.moves().size() > MOVES_MAX) {
+      throw SqlIds.invalid("at most " + MOVES_MAX + " moves at once");
+    }
+    for (var move : request.moves()) {
+      CommitDecision.requireSession(request.sessionId(), move.attemptId());
+      CommitDecision.requirePlace(location(request, move));
+    }
+    Object ids =
+        request.moves().stream()
+            .map(move -> SqlIds.uuid(move.writeId()))
+            .distinct()
+            .toArray(UUID[]::new);
+    return db.tx(tx ->
+            GcLeaseRepository.require(tx, request.epoch())
+                .compose(_ ->
+                    Future.all(
+                        WriteSessionRepository.lock(tx, request.sessionId()),
+                        Database.run(tx, LOCK_LIVE, ids),
+                        PackDeletionFence.among(
+                            tx, request.moves().stream().map(move -> location(request, move)))))
+                .compose(seen -> {
+                  RowSet<Row> sessions = seen.resultAt(0);
+                  Set<ShardLocation> condemned = seen.resultAt(2);
+                  requireSession(request, sessions);
+                  if (!condemned.isEmpty()) {
+                    throw PackDeletionFence.refusal();
+                  }
+                  return move(tx, request, live(seen.resultAt(1)));
+                })
+                .onSuccess(_ -> CrashPoint.RECORDS_OPEN.pass()))
+        .onSuccess(_ -> CrashPoint.RECORDS_MADE.pass());
+  }
+
+  private static ShardLocation location(MoveRecords request, RecordMove move) {
+    return new ShardLocation(
+        move.shardIndex(),
+        move.attemptId(),
+        request.originId(),
+        request.incarnation(),
+        true,
+        move.packed());
+  }
+
+  private static void requireSession(MoveRecords request, RowSet<Row> sessions) {
+    if (sessions.size() == 0) {
+      throw WriteSessionRepository.gone(request.sessionId());
+    }
+    long lowWater = sessions.iterator().next().getLong(1);
+    for (var move : request.moves()) {
+      if (CommitDecision.isBelow(move.attemptId(), lowWater)) {
+        throw SqlIds.conflict("session", "the move is below the low water of its session");
+      }
+    }
+  }
+
+  private static Set<UUID> live(RowSet<Row> rows) {
+    var live = new HashSet<UUID>();
+    rows.forEach(row -> live.add(row.getUUID(0)));
+    return live;
+  }
+
+  private static Future<RecordsMoved> move(SqlConnection tx, MoveRecords request, Set<UUID> live) {
+    var moves =
+        request.moves().stream()
+            .filter(move -> live.contains(SqlIds.uuid(move.writeId())))
+            .toList();
+    if (moves.isEmpty()) {
+      return Future.succeededFuture(new RecordsMoved(0));
+    }
+    return Database.run(tx, MOVE, grid(request, moves))
+        .compose(rows -> {
+          var tick = tick(request, moves, rows);
+          var response = new RecordsMoved(rows.size());
+          return tick.isEmpty()
+              ? Future.succeededFuture(response)
+              : tick.take(tx).map(_ -> response);
+        });
+  }
+
+  private static Object[] grid(MoveRecords request, List<RecordMove> moves) {
+    var grid =
+        new UnnestParameters(
+            UnnestParameters.Type.ID,
+            UnnestParameters.Type.INT,
+            UnnestParameters.Type.ID,
+            UnnestParameters.Type.ID,
+            UnnestParameters.Type.TEXT,
+            UnnestParameters.Type.LONG,
+            UnnestParameters.Type.LONG);
+    for (var move : moves) {
+      grid.add(
+          SqlIds.uuid(move.writeId()),
+          move.shardIndex(),
+          SqlIds.uuid(move.oldAttemptId()),
+          SqlIds.uuid(move.attemptId()),
+          move.packed().pack(),
+          move.packed().offset(),
+          move.packed().sizeBytes());
+    }
+    return grid.values(request.originId(), request.incarnation(), request.pack());
+  }
+
+  /// The journal is told what it is told of a heal.
+  private static ChangeSequencer tick(
+      MoveRecords request, List<RecordMove> moves, RowSet<Row> rows) {
+    var moved = new HashSet<String>();
+    for (var row : rows) {
+      if (row.getBoolean(2)) {
+        moved.add(SqlIds.hex(row.getUUID(0)) + "." + row.getInteger(1));
+      }
+    }
+    Map<String, List<Move>> bySegment = new HashMap<>();
+    for (var move : moves) {
+      if (moved.contains(move.writeId() + "." + move.shardIndex())) {
+        bySegment
+            .computeIfAbsent(move.writeId(), _ -> new ArrayList<>())
+            .add(new Move(move.oldAttemptId(), location(request, move)));
+      }
+    }
+    var tick = new ChangeSequencer();
+    bySegment.forEach((writeId, list) ->
+        tick.change("shards-moved", new MoveShards(request.sessionId(), 0, 0, writeId, list)));
+    return tick;
+  }
+}

@@ -1,0 +1,53 @@
+package io.kintsugi.catalog.gc;
+
+import io.kintsugi.catalog.db.Database;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.SqlConnection;
+
+/// Heals that ended and what scans found: kept for a month, so that a year of them does not outgrow
+/// what they were about.
+final class TaskHistoryPurger {
+  private static final int PAGE_MAX = 5000;
+
+  private static final String OLD = " <= now() - interval '30 days'";
+
+  private static final String DROP_REQUESTS =
+      "DELETE FROM heal_request WHERE request_id IN (SELECT request_id FROM heal_request"
+          + " WHERE ended IS NOT NULL AND ended"
+          + OLD
+          + " ORDER BY ended LIMIT $1 FOR UPDATE SKIP LOCKED)";
+
+  /// As long as a request tells of a heal, it stays.
+  private static final String DROP_HEALS =
+      "WITH gone AS (DELETE FROM heal_task WHERE task_id IN (SELECT t.task_id FROM heal_task t"
+          + " WHERE t.state = 'done' AND t.completed"
+          + OLD
+          + " AND NOT EXISTS (SELECT FROM heal_request_task rt WHERE rt.task_id = t.task_id)"
+          + " ORDER BY t.completed LIMIT $1 FOR UPDATE SKIP LOCKED) RETURNING task_id),"
+          + " damage AS (DELETE FROM heal_damage d USING gone WHERE d.task_id = gone.task_id)"
+          + " SELECT 1 FROM gone";
+
+  /// How many there were stays with the scan.
+  private static final String DROP_ISSUES =
+      "DELETE FROM scan_issue d USING (SELECT i.scan_id, i.number FROM scan s CROSS JOIN LATERAL"
+          + " (SELECT scan_id, number FROM scan_issue WHERE scan_id = s.scan_id LIMIT $1) i"
+          + " WHERE s.issues <> '{0,0,0,0}' AND s.ended"
+          + OLD
+          + " LIMIT $1) x WHERE d.scan_id = x.scan_id AND d.number = x.number";
+
+  private TaskHistoryPurger() {}
+
+  /// Answers whether there may be more that is old.
+  static Future<Boolean> drop(SqlConnection tx) {
+    return Database.run(tx, DROP_REQUESTS, PAGE_MAX)
+        .compose(requests -> {
+          var heals = Database.run(tx, DROP_HEALS, PAGE_MAX);
+          var issues = Database.run(tx, DROP_ISSUES, PAGE_MAX);
+          return Future.all(heals, issues)
+              .map(_ ->
+                  requests.rowCount() == PAGE_MAX
+                      || heals.result().size() == PAGE_MAX
+                      || issues.result().rowCount() == PAGE_MAX);
+        });
+  }
+}

@@ -1,0 +1,236 @@
+package io.kintsugi.catalog.heal;
+
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.UnnestParameters;
+import io.kintsugi.catalog.origin.OriginOutageRepository;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.catalog.CatalogOutageContract.OpenRebuilds;
+import io.kintsugi.contract.catalog.CatalogOutageContract.OpenTrims;
+import io.kintsugi.contract.catalog.CatalogOutageContract.RebuildsOpened;
+import io.kintsugi.contract.catalog.CatalogOutageContract.TrimsOpened;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DepartedOpened;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.OpenDeparted;
+import io.kintsugi.contract.model.ShardStatus;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// Walks over all live segments, a page at a time, and opens rows for what follows from origins
+/// that went away or came back.
+public final class BackfillEnqueuer {
+  private static final int PAGE_MAX = 10_000;
+  private static final UUID BEFORE_ALL = new UUID(0, 0);
+  private static final UUID LAST_OF_ALL = new UUID(-1, -1);
+
+  private static final String PAGE =
+      """
+      WITH page AS MATERIALIZED (
+        SELECT write_id, m FROM segment WHERE live AND write_id > $1 AND write_id <= $2
+      )\
+      """;
+
+  /// `$3` absent origins; `$4` how many count; `$5` and `$6` origins that are here and their
+  /// domains, `$7` whether they can be written. Free is a domain that holds nothing of the segment,
+  /// or only what is there twice.
+  private static final String LACKING =
+      PAGE
+          + """
+          , copy AS MATERIALIZED (
+            SELECT l.write_id, l.shard_index, l.attempt_id, l.origin_id, p.m,
+                   l.origin_id = ANY($3::text[]) AS absent,
+          """
+          + "coalesce("
+          + OriginOutageRepository.VALID
+          + ", false) AS valid"
+          + """
+
+              FROM page p JOIN location l USING (write_id) LEFT JOIN origin o USING (origin_id)
+          ), lacking AS (
+            SELECT c.* FROM copy c
+             WHERE c.valid AND c.absent
+               AND NOT EXISTS (SELECT FROM copy x WHERE x.write_id = c.write_id
+                                  AND x.shard_index = c.shard_index AND x.valid AND NOT x.absent)
+          ), spot AS MATERIALIZED (
+            SELECT * FROM unnest($5::text[], $6::text[], $7::bool[]) AS s(origin_id, domain, usable)
+          ), free AS (
+            SELECT k.write_id, count(DISTINCT s.domain) AS domains
+              FROM (SELECT DISTINCT write_id FROM lacking) k JOIN spot s ON s.usable
+             WHERE s.domain NOT IN (
+               SELECT y.domain FROM copy x JOIN spot y USING (origin_id)
+                WHERE x.write_id = k.write_id AND NOT x.absent AND NOT EXISTS (
+                  SELECT FROM copy z WHERE z.write_id = x.write_id AND z.shard_index = x.shard_index
+                     AND z.attempt_id <> x.attempt_id AND z.valid AND NOT z.absent))
+             GROUP BY k.write_id
+          )
+          SELECT k.write_id, k.shard_index, k.attempt_id, k.origin_id, k.m < $4 AS held,
+                 coalesce(f.domains, 0) > 0 AS spare
+            FROM lacking k LEFT JOIN free f USING (write_id)
+           ORDER BY k.write_id, k.shard_index
+          """;
+
+  /// Where a page ends is settled before it is read: segments come and die meanwhile.
+  private static final String LAST =
+      "SELECT max(write_id::text)::uuid, count(*) FROM (SELECT write_id FROM segment"
+          + " WHERE live AND write_id > $1 ORDER BY write_id LIMIT $2) page";
+
+  private static final String TRIMS =
+      PAGE
+          + """
+          , twice AS MATERIALIZED (
+            SELECT p.write_id, p.m FROM page p JOIN location l USING (write_id)
+             GROUP BY p.write_id, p.m HAVING count(*) > count(DISTINCT l.shard_index)
+          ), opened AS (
+            INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)
+            SELECT w.write_id, 'surplus', 0, 'Background', w.m
+              FROM twice w JOIN segment s USING (write_id) WHERE s.live
+             ORDER BY w.write_id
+            ON CONFLICT (write_id) WHERE state = 'open' DO NOTHING
+            RETURNING write_id
+          )
+          SELECT (SELECT count(*) FROM opened),
+                 (SELECT count(*) FROM twice w
+                   WHERE EXISTS (SELECT FROM heal_task t WHERE t.write_id = w.write_id
+                                    AND t.state = 'open' AND t.cause <> 'surplus'))
+          """;
+
+  /// What was reported before is looked up by its keys, whatever the planner believes.
+  private static final String DEPARTED =
+      PAGE
+          + """
+          , gone AS MATERIALIZED (
+            SELECT origin_id FROM origin WHERE state = 'removed'
+          )
+          SELECT l.write_id, l.shard_index, l.attempt_id, l.origin_id
+            FROM page p JOIN location l USING (write_id)
+           WHERE l.origin_id IN (SELECT origin_id FROM gone)
+             AND NOT EXISTS (SELECT FROM (SELECT task_id FROM heal_task t
+                                          WHERE t.write_id = l.write_id AND t.state = 'open' OFFSET 0) t
+                              JOIN LATERAL (SELECT FROM heal_damage d
+                                             WHERE d.task_id = t.task_id AND d.shard_index = l.shard_index
+                                               AND d.attempt_id = l.attempt_id OFFSET 0) d ON true OFFSET 0)
+           ORDER BY l.write_id, l.shard_index
+          """;
+
+  private final Database db;
+  private final DamageReportRepository reports;
+
+  public BackfillEnqueuer(Database db, DamageReportRepository reports) {
+    this.db = db;
+    this.reports = reports;
+  }
+
+  public Future<RebuildsOpened> open(OpenRebuilds request) {
+    var after = after(request.after(), request.max());
+    var spots =
+        new UnnestParameters(
+            UnnestParameters.Type.TEXT, UnnestParameters.Type.TEXT, UnnestParameters.Type.BOOL);
+    request.spots().forEach(spot -> spots.add(spot.originId(), spot.domain(), spot.usable()));
+    var absent = request.absent().toArray(String[]::new);
+    return last(after, request.max())
+        .compose(last ->
+            db.query(LACKING, spots.values(after, last.end(), absent, request.count()))
+                .compose(rows -> {
+                  var sum = sum(rows);
+                  return reports
+                      .report(new ReportDamage(sum.damages, "absent", null, null))
+                      .map(reported ->
+                          new RebuildsOpened(
+                              reported.reported(),
+                              sum.waiting.size(),
+                              sum.held.size(),
+                              last.next()));
+                }));
+  }
+
+  private static final class Sum {
+    final ArrayList<Damage> damages = new ArrayList<>();
+    final HashSet<UUID> waiting = new HashSet<>();
+    final HashSet<UUID> held = new HashSet<>();
+  }
+
+  private static Sum sum(RowSet<Row> rows) {
+    var sum = new Sum();
+    for (var row : rows) {
+      var writeId = row.getUUID("write_id");
+      if (row.getBoolean("held")) {
+        sum.held.add(writeId);
+      } else if (!row.getBoolean("spare")) {
+        sum.waiting.add(writeId);
+      } else {
+        sum.damages.add(
+            new Damage(
+                SqlIds.hex(writeId),
+                row.getInteger("shard_index"),
+                SqlIds.hex(row.getUUID("attempt_id")),
+                row.getString("origin_id"),
+                ShardStatus.ABSENT,
+                false,
+                "its origin is absent"));
+      }
+    }
+    return sum;
+  }
+
+  public Future<DepartedOpened> openDeparted(OpenDeparted request) {
+    var after = after(request.after(), request.max());
+    return last(after, request.max())
+        .compose(last ->
+            db.tx(tx -> Database.run(tx, DEPARTED, after, last.end()))
+                .compose(rows -> {
+                  var damages = new ArrayList<Damage>();
+                  rows.forEach(row -> damages.add(departed(row)));
+                  return reports.report(new ReportDamage(damages, "removed", null, null));
+                })
+                .map(reported -> new DepartedOpened(reported.reported(), last.next())));
+  }
+
+  private static Damage departed(Row row) {
+    return new Damage(
+        SqlIds.hex(row.getUUID("write_id")),
+        row.getInteger("shard_index"),
+        SqlIds.hex(row.getUUID("attempt_id")),
+        row.getString("origin_id"),
+        ShardStatus.MISSING,
+        false,
+        "its origin was removed");
+  }
+
+  public Future<TrimsOpened> openTrims(OpenTrims request) {
+    var after = after(request.after(), request.max());
+    return last(after, request.max())
+        .compose(last ->
+            db.tx(tx -> Database.run(tx, TRIMS, after, last.end()))
+                .map(rows -> {
+                  var row = rows.iterator().next();
+                  return new TrimsOpened(row.getLong(0), row.getLong(1), last.next());
+                }));
+  }
+
+  static UUID after(@Nullable String after, int max) {
+    if (max < 1 || max > PAGE_MAX) {
+      throw SqlIds.invalid("max must be 1 to " + PAGE_MAX);
+    }
+    return after == null ? BEFORE_ALL : SqlIds.uuid(after);
+  }
+
+  /// Where a page ends.
+  ///
+  /// @param next null: nothing lies behind it
+  record Last(UUID end, @Nullable String next) {}
+
+  private Future<Last> last(UUID after, int max) {
+    return db.query(LAST, after, max)
+        .map(rows -> {
+          var row = rows.iterator().next();
+          return row.getLong(1) < max
+              ? new Last(LAST_OF_ALL, null)
+              : new Last(row.getUUID(0), SqlIds.hex(row.getUUID(0)));
+        });
+  }
+}

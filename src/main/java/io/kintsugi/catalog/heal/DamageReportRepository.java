@@ -1,0 +1,256 @@
+package io.kintsugi.catalog.heal;
+
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.PriorityCodec;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.UnnestParameters;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.DamageReported;
+import io.kintsugi.contract.catalog.CatalogHealContract.RemapPriorities;
+import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.ShardStatus;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// How damage gets into the queue: one open row per segment, into which every report merges.
+public final class DamageReportRepository {
+  /// The segment's bucket, through its version or its upload.
+  public static final String OWNERS =
+      " LEFT JOIN version v ON v.version_id = s.owner_id"
+          + " LEFT JOIN part p ON p.part_id = s.owner_id"
+          + " LEFT JOIN upload u ON u.upload_id = p.upload_id"
+          + " JOIN bucket b ON b.bucket_id = coalesce(v.bucket_id, u.bucket_id)";
+
+  /// That a segment `c` belongs to a bucket that is to have a copy on every origin.
+  public static final String EVERYWHERE =
+      "EXISTS (SELECT FROM segment s"
+          + OWNERS
+          + " WHERE s.write_id = c.write_id AND b.strategy = 'Replicated')";
+
+  /// In the order of write ids, as everybody locks segments; their death waits.
+  private static final String LOCK_LIVE =
+      "SELECT write_id FROM segment WHERE write_id = ANY($1::uuid[]) AND live"
+          + " ORDER BY write_id FOR SHARE";
+
+  /// Only damage that a location row still bears out; `$1` to `$7` are its columns.
+  private static final String TRUE_DAMAGE =
+      """
+      WITH damage AS (
+        SELECT DISTINCT ON (d.write_id, d.shard_index, d.attempt_id) d.*
+          FROM unnest($1::uuid[], $2::int[], $3::uuid[], $4::text[], $5::text[], $6::bool[],
+                      $7::text[])
+               AS d(write_id, shard_index, attempt_id, origin_id, evidence, manifest_only, detail)
+          JOIN location l ON l.write_id = d.write_id AND l.shard_index = d.shard_index
+                         AND l.attempt_id = d.attempt_id
+          JOIN segment s ON s.write_id = d.write_id AND s.live
+         ORDER BY d.write_id, d.shard_index, d.attempt_id, d.manifest_only
+      )
+      """;
+
+  /// How many further losses a segment survives is known with the report, for a segment without an
+  /// open row has no other damage; a row that was there already is reckoned anew, see [#REFRESH].
+  private static final String UPSERT_TASKS =
+      TRUE_DAMAGE
+          + """
+          , hurt AS MATERIALIZED (
+            SELECT write_id, array_agg(shard_index || '.' || attempt_id) AS lost
+              FROM damage GROUP BY write_id
+          ), counted_on AS MATERIALIZED (
+            SELECT array_agg(origin_id || '/' || incarnation) AS origins FROM origin o
+             WHERE state = 'ready' AND NOT EXISTS (
+                   SELECT FROM origin_absence a WHERE a.origin_id = o.origin_id AND a.absent)
+          )
+          INSERT INTO heal_task (write_id, cause, scan_id, priority, mode, redundancy)
+          SELECT s.write_id, $8, $9, coalesce($10::int, p2.priority), $11, n.sound - s.k
+            FROM hurt h JOIN segment s USING (write_id)
+          """
+          + OWNERS
+          + """
+            JOIN heal_priority p2 ON p2.class = b.class
+           CROSS JOIN LATERAL (
+                 SELECT count(DISTINCT l.shard_index)::int AS sound FROM location l
+                  WHERE l.write_id = h.write_id AND l.state = 'landed'
+                    AND l.shard_index || '.' || l.attempt_id <> ALL (h.lost)
+                    AND l.origin_id || '/' || l.origin_incarnation
+                        = ANY ((SELECT origins FROM counted_on)::text[])) n
+           ORDER BY s.write_id
+          ON CONFLICT (write_id) WHERE state = 'open' DO UPDATE
+             SET priority = greatest(heal_task.priority, excluded.priority)
+          RETURNING task_id, xmax = 0 AS fresh
+          """;
+
+  /// What is new makes the row due; what was known leaves its back-off alone.
+  ///
+  /// Each row is looked up by its key, whatever the planner believes: statistics that were taken
+  /// while the queue was empty have it read the whole queue once for each damage instead.
+  static final String UPSERT_DAMAGES =
+      TRUE_DAMAGE
+          + """
+          , met AS MATERIALIZED (
+            SELECT d.*, t.task_id, t.during,
+                   NOT EXISTS (SELECT FROM heal_damage h
+                                WHERE h.task_id = t.task_id AND h.shard_index = d.shard_index
+                                  AND h.attempt_id = d.attempt_id OFFSET 0) AS fresh
+              FROM damage d CROSS JOIN LATERAL (
+                   SELECT task_id, CASE WHEN owner IS NULL THEN 0 ELSE attempt END AS during
+                     FROM heal_task t WHERE t.write_id = d.write_id AND t.state = 'open'
+                   OFFSET 0) t
+          ), hurried AS (
+            UPDATE heal_task t SET due = least(t.due, now())
+              FROM (SELECT DISTINCT task_id FROM met WHERE fresh) f
+             WHERE t.task_id = f.task_id AND t.due > now()
+          )
+          INSERT INTO heal_damage
+          SELECT task_id, shard_index, attempt_id, origin_id, evidence, manifest_only, detail,
+                 during
+            FROM met ORDER BY task_id, shard_index, attempt_id
+          ON CONFLICT (task_id, shard_index, attempt_id) DO UPDATE
+             SET origin_id = excluded.origin_id, evidence = excluded.evidence,
+                 detail = excluded.detail, during = excluded.during,
+                 since = CASE WHEN heal_damage.evidence = excluded.evidence THEN heal_damage.since
+                              ELSE excluded.since END,
+                 manifest_only = excluded.manifest_only AND heal_damage.manifest_only
+          """;
+
+  /// Scans tell how many they verified besides; who met damage on his way tells of that alone.
+  private static final String NOTE_MET =
+      TRUE_DAMAGE
+          + """
+          INSERT INTO origin_verdict (origin_id, verified, bad)
+          SELECT d.origin_id, count(*), count(*) FROM damage d
+           WHERE d.evidence IN ('CORRUPT', 'STALE') AND NOT EXISTS (
+                 SELECT FROM heal_damage h JOIN heal_task t USING (task_id)
+                  WHERE t.write_id = d.write_id AND t.state = 'open'
+                    AND h.shard_index = d.shard_index AND h.attempt_id = d.attempt_id)
+           GROUP BY d.origin_id
+          """;
+
+  private static final String REFRESH =
+      """
+      UPDATE heal_task t
+         SET redundancy = (SELECT count(DISTINCT l.shard_index) FROM location l
+                            WHERE l.write_id = t.write_id)::int - s.k
+             - (SELECT count(*) FROM lost_shard x WHERE x.write_id = t.write_id)::int
+        FROM segment s
+       WHERE s.write_id = t.write_id AND t.state = 'open' AND t.task_id = ANY($1::bigint[])
+      """;
+
+  private static final String REMAP_TASKS =
+      "UPDATE heal_task t SET priority = p2.priority FROM segment s"
+          + OWNERS
+          + " JOIN heal_priority p2 ON p2.class = b.class"
+          + " WHERE s.write_id = t.write_id AND t.state = 'open' AND NOT t.asked"
+          + " AND t.priority <> p2.priority";
+
+  private final Database db;
+
+  public DamageReportRepository(Database db) {
+    this.db = db;
+  }
+
+  /// Evidence that is not damage enough is no damage; it must not start a heal. What is out of
+  /// reach has a row all the same, which is looked at: it counts as absent once it has stayed so.
+  public Future<DamageReported> report(ReportDamage request) {
+    var damages = request.damages().stream().filter(DamageReportRepository::isReported).toList();
+    if (damages.isEmpty()) {
+      return Future.succeededFuture(new DamageReported(0));
+    }
+    var grid = grid(damages);
+    var writeIds =
+        damages.stream().map(d -> SqlIds.uuid(d.writeId())).distinct().toArray(UUID[]::new);
+    return db.tx(tx ->
+        Database.run(tx, LOCK_LIVE, (Object) writeIds)
+            .compose(_ -> Database.run(tx, UPSERT_TASKS, with(grid, request)))
+            .compose(rows -> {
+              if (rows.size() == 0) {
+                return Future.succeededFuture(new DamageReported(0));
+              }
+              boolean met = !request.cause().equals("scan");
+              Future<?> noted =
+                  met ? Database.run(tx, NOTE_MET, grid.values()) : Future.succeededFuture();
+              return noted
+                  .compose(_ -> Database.run(tx, UPSERT_DAMAGES, grid.values()))
+                  .compose(_ -> refresh(tx, known(rows)))
+                  .map(_ -> new DamageReported(rows.size()));
+            }));
+  }
+
+  private static boolean isReported(Damage damage) {
+    return damage.evidence().isDamage() || damage.evidence() == ShardStatus.UNREACHABLE;
+  }
+
+  /// Those that were open before this report.
+  private static List<Long> known(RowSet<Row> rows) {
+    var known = new ArrayList<Long>();
+    for (var row : rows) {
+      if (!row.getBoolean("fresh")) {
+        known.add(row.getLong("task_id"));
+      }
+    }
+    return known;
+  }
+
+  private static UnnestParameters grid(List<Damage> damages) {
+    var grid =
+        new UnnestParameters(
+            UnnestParameters.Type.ID,
+            UnnestParameters.Type.INT,
+            UnnestParameters.Type.ID,
+            UnnestParameters.Type.TEXT,
+            UnnestParameters.Type.TEXT,
+            UnnestParameters.Type.BOOL,
+            UnnestParameters.Type.TEXT);
+    for (var damage : damages) {
+      SqlIds.requireText("detail", damage.detail());
+      grid.add(
+          SqlIds.uuid(damage.writeId()),
+          damage.shardIndex(),
+          SqlIds.uuid(damage.attemptId()),
+          damage.originId(),
+          damage.evidence().name(),
+          damage.manifestOnly(),
+          damage.detail());
+    }
+    return grid;
+  }
+
+  private static @Nullable Object[] with(UnnestParameters grid, ReportDamage request) {
+    var values = grid.values();
+    @Nullable Object[] all = Arrays.copyOf(values, values.length + 4);
+    var priority = request.priority();
+    boolean live = request.cause().equals("read") || request.cause().equals("write");
+    all[values.length] = request.cause();
+    all[values.length + 1] = request.scanId();
+    all[values.length + 2] = priority == null ? null : PriorityCodec.number(priority);
+    all[values.length + 3] = live ? "RealTime" : "Background";
+    return all;
+  }
+
+  /// Computes anew how many further losses the segments of these rows survive.
+  static Future<Void> refresh(SqlConnection tx, List<Long> taskIds) {
+    return taskIds.isEmpty()
+        ? Future.succeededFuture()
+        : Database.run(tx, REFRESH, (Object) taskIds.toArray(Long[]::new)).mapEmpty();
+  }
+
+  public Future<EmptyResponse> remap(RemapPriorities request) {
+    return db.tx(tx ->
+        Database.run(
+                tx,
+                "UPDATE heal_priority SET priority = CASE class WHEN 'critical' THEN $1::int"
+                    + " WHEN 'important' THEN $2::int ELSE $3::int END",
+                PriorityCodec.number(request.critical()),
+                PriorityCodec.number(request.important()),
+                PriorityCodec.number(request.standard()))
+            .compose(_ -> Database.run(tx, REMAP_TASKS))
+            .map(_ -> new EmptyResponse()));
+  }
+}

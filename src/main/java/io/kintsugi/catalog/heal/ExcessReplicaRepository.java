@@ -1,0 +1,146 @@
+package io.kintsugi.catalog.heal;
+
+import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.UnnestParameters;
+import io.kintsugi.catalog.origin.DrainRepository;
+import io.kintsugi.catalog.origin.OriginOutageRepository;
+import io.kintsugi.contract.catalog.CatalogOutageContract.ShardsTrimmed;
+import io.kintsugi.contract.catalog.CatalogOutageContract.Trim;
+import io.kintsugi.contract.catalog.CatalogOutageContract.TrimShards;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.UUID;
+
+/// Drops rows of shards that are there twice, and of copies that others suffice for. What stays
+/// must be what can be counted on at this very moment, and must not be dropped itself.
+public final class ExcessReplicaRepository {
+  /// What they pointed to until now is a remnant.
+  private static final String LEFT_BEHIND =
+      ", left_behind AS (INSERT INTO remnant (write_id, shard_index, attempt_id, origin_id,"
+          + " origin_incarnation, container, length, since)"
+          + " SELECT write_id, shard_index, attempt_id, origin_id, origin_incarnation, container,"
+          + " length, now() FROM trimmed ON CONFLICT DO NOTHING)";
+
+  private static final String TRIM =
+      """
+      WITH wish AS (
+        SELECT * FROM unnest($2::int[], $3::uuid[], $4::uuid[], $5::int[])
+               AS w(shard_index, attempt_id, kept_id, copies)
+      ), sound AS MATERIALIZED (
+        SELECT l.shard_index, l.attempt_id, l.origin_id
+          FROM location l JOIN origin o USING (origin_id)
+         WHERE l.write_id = $1
+           AND NOT EXISTS (SELECT FROM wish v WHERE v.attempt_id = l.attempt_id)
+           AND NOT EXISTS (SELECT FROM origin_absence a WHERE a.origin_id = l.origin_id)
+           AND NOT EXISTS (SELECT FROM heal_task k JOIN heal_damage d USING (task_id)
+                            WHERE k.write_id = $1 AND k.state = 'open'
+                              AND d.attempt_id = l.attempt_id AND d.evidence <> 'ABSENT'
+                              AND d.during = k.attempt)
+           AND\
+      """
+          + " "
+          + OriginOutageRepository.VALID
+          + """
+
+          ), trimmed AS (
+            DELETE FROM location t USING wish w, sound l, segment s
+             WHERE t.write_id = $1 AND t.shard_index = w.shard_index AND t.attempt_id = w.attempt_id
+               AND s.write_id = $1 AND l.attempt_id = w.kept_id
+               AND CASE WHEN w.copies IS NULL THEN l.shard_index = w.shard_index
+                        ELSE s.k = 1 AND w.copies <= (SELECT count(DISTINCT x.origin_id)
+                                                        FROM sound x) END
+            RETURNING t.*
+          )\
+          """
+          + LEFT_BEHIND
+          + " SELECT attempt_id FROM trimmed ORDER BY 1";
+
+  /// As a change tells it: whatever held then needs no second look.
+  private static final String REPLAY =
+      "WITH trimmed AS (DELETE FROM location l USING unnest($2::int[], $3::uuid[]) AS w(i, a)"
+          + " WHERE l.write_id = $1 AND l.shard_index = w.i AND l.attempt_id = w.a RETURNING l.*)"
+          + LEFT_BEHIND
+          + " SELECT attempt_id FROM trimmed";
+
+  private final Database db;
+
+  public ExcessReplicaRepository(Database db) {
+    this.db = db;
+  }
+
+  public Future<ShardsTrimmed> trim(TrimShards request) {
+    var writeId = SqlIds.uuid(request.writeId());
+    return db.tx(tx -> {
+      var segment = Database.run(tx, ShardLocationUpdater.LOCK_SEGMENT, writeId);
+      var claim =
+          Database.run(
+              tx, ShardLocationUpdater.LOCK_CLAIM, request.taskId(), request.attempt(), writeId);
+      return Future.all(segment, claim)
+          .compose(_ -> {
+            boolean live = ShardLocationUpdater.isLive(segment.result());
+            if (live && claim.result().size() == 0) {
+              throw HealClaimRepository.lost(request.taskId());
+            }
+            return live
+                ? trimLive(tx, request, writeId)
+                : Future.succeededFuture(new ShardsTrimmed(List.of()));
+          });
+    });
+  }
+
+  private static Future<ShardsTrimmed> trimLive(
+      SqlConnection tx, TrimShards request, UUID writeId) {
+    var grid =
+        new UnnestParameters(
+            UnnestParameters.Type.INT,
+            UnnestParameters.Type.ID,
+            UnnestParameters.Type.ID,
+            UnnestParameters.Type.INT);
+    for (var trim : request.trims()) {
+      grid.add(
+          trim.shardIndex(),
+          SqlIds.uuid(trim.attemptId()),
+          SqlIds.uuid(trim.keptAttemptId()),
+          trim.copies());
+    }
+    return Database.run(tx, TRIM, grid.values(writeId))
+        .compose(rows -> {
+          var attempts = new ArrayList<String>();
+          rows.forEach(row -> attempts.add(SqlIds.hex(row.getUUID(0))));
+          var response = new ShardsTrimmed(attempts);
+          if (attempts.isEmpty()) {
+            return Future.succeededFuture(response);
+          }
+          var done = request.trims().stream().filter(t -> attempts.contains(t.attemptId()));
+          var tick = new ChangeSequencer();
+          tick.change(
+              "shards-trimmed",
+              new TrimShards(
+                  request.sessionId(),
+                  request.taskId(),
+                  request.attempt(),
+                  request.writeId(),
+                  done.toList()));
+          return Database.run(tx, ShardLocationUpdater.PACKED, writeId)
+              .compose(_ ->
+                  DrainRepository.noteMoved(
+                      tx, request.taskId(), writeId, attempts.stream().map(SqlIds::uuid).toList()))
+              .compose(_ -> tick.take(tx))
+              .map(_ -> response);
+        });
+  }
+
+  public static Future<?> replay(SqlConnection tx, TrimShards trimmed) {
+    var writeId = SqlIds.uuid(trimmed.writeId());
+    var grid = new UnnestParameters(UnnestParameters.Type.INT, UnnestParameters.Type.ID);
+    for (Trim trim : trimmed.trims()) {
+      grid.add(trim.shardIndex(), SqlIds.uuid(trim.attemptId()));
+    }
+    return Database.run(tx, REPLAY, grid.values(writeId))
+        .compose(_ -> Database.run(tx, ShardLocationUpdater.PACKED, writeId));
+  }
+}

@@ -1,0 +1,366 @@
+package io.kintsugi.catalog.heal;
+
+import static java.util.Objects.requireNonNull;
+
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.PriorityCodec;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.object.SegmentRowMapper;
+import io.kintsugi.catalog.object.WriteSessionRepository;
+import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.ClaimedHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.GetQueue;
+import io.kintsugi.contract.catalog.CatalogHealContract.HastenHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealsHastened;
+import io.kintsugi.contract.catalog.CatalogHealContract.Queue;
+import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.core.KintsugiException;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlClient;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// Who works on which row of the queue, and until when.
+public final class HealClaimRepository {
+  private static final int CLAIMS_MAX = 100;
+  private static final int PACKED_MAX = 512;
+  private static final int HASTENED_MAX = 10_000;
+
+  public static final String CLAIM =
+      """
+      UPDATE heal_task t
+         SET owner = $1, attempt = t.attempt + 1, claimed = clock_timestamp(),
+             lease_until = clock_timestamp() + $2 * interval '1 ms'
+        FROM (SELECT task_id FROM heal_task
+               WHERE state = 'open' AND completed IS NULL AND due <= now()
+                 AND (owner IS NULL OR lease_until < now()
+                      OR (owner = $1 AND task_id <> ALL($5::bigint[])))
+                 AND (asked OR NOT $3)
+               ORDER BY redundancy, priority DESC, created, task_id
+               LIMIT $4 FOR UPDATE SKIP LOCKED) due
+       WHERE t.task_id = due.task_id
+      RETURNING t.task_id
+      """;
+
+  /// For as long as only what was asked for is healed: a long queue is not read to find it.
+  static final String CLAIM_ASKED = askedOnly(CLAIM);
+
+  /// Of those that come first in the queue: what lies behind very many others waits for them.
+  ///
+  /// Segments and rows are looked up by their keys, whatever the planner believes: `<> 'done'`
+  /// keeps it from reading the index of all open rows once for each, as statistics that were taken
+  /// while there were none would have it.
+  static final String CLAIM_PACKED =
+      """
+      WITH first AS MATERIALIZED (
+        SELECT task_id, write_id FROM heal_task
+         WHERE state = 'open' AND completed IS NULL AND due <= now()
+           AND (owner IS NULL OR lease_until < now()) AND (asked OR NOT $3)
+         ORDER BY redundancy, priority DESC, created, task_id LIMIT 2048
+      )
+      UPDATE heal_task t
+         SET owner = $1, attempt = t.attempt + 1, claimed = clock_timestamp(),
+             lease_until = clock_timestamp() + $2 * interval '1 ms'
+        FROM (SELECT q.task_id
+                FROM first n CROSS JOIN LATERAL (
+                     SELECT FROM segment s WHERE s.write_id = n.write_id
+                        AND s.live AND s.packed AND s.k = 1 OFFSET 0) s
+                JOIN heal_task q ON q.task_id = n.task_id
+               WHERE q.state <> 'done' AND (q.owner IS NULL OR q.lease_until < now())
+                 AND q.mode <> 'Emergency' AND q.cause IN ('scan', 'read', 'write', 'replace')
+               LIMIT $4 FOR UPDATE OF q SKIP LOCKED) due
+       WHERE t.task_id = due.task_id
+      RETURNING t.task_id
+      """;
+
+  private static final String TASKS =
+      "SELECT t.task_id, t.attempt, t.failures, t.priority, t.mode, t.cause, b.name AS bucket,"
+          + " b.strategy, coalesce(v.key, u.key) AS key, v.version_id, "
+          + SegmentRowMapper.COLUMNS
+          + " FROM heal_task t JOIN segment s ON s.write_id = t.write_id AND s.live"
+          + DamageReportRepository.OWNERS
+          + " JOIN location l ON l.write_id = s.write_id WHERE t.task_id = ANY($1::bigint[])"
+          + " ORDER BY t.redundancy, t.priority DESC, t.created, t.task_id, l.shard_index";
+
+  /// What has been out of reach for so long, though its origin was not, is absent; `$2` null:
+  /// never.
+  private static final String DAMAGES =
+      "SELECT d.task_id, d.shard_index, d.attempt_id, d.origin_id, d.manifest_only, d.detail,"
+          + " t.write_id, CASE WHEN d.evidence = 'UNREACHABLE'"
+          + " AND d.since <= now() - $2::float8 * interval '1 ms' THEN 'ABSENT'"
+          + " ELSE d.evidence END AS evidence FROM heal_damage d JOIN heal_task t USING (task_id)"
+          + " JOIN location l ON l.write_id = t.write_id AND l.shard_index = d.shard_index"
+          + " AND l.attempt_id = d.attempt_id WHERE t.task_id = ANY($1::bigint[])"
+          + " ORDER BY d.task_id, d.shard_index, d.attempt_id";
+
+  private static final String CLOSE_GONE =
+      "UPDATE heal_task t SET state = 'done', outcome = 'gone', completed = now(), owner = NULL,"
+          + " lease_until = NULL, asked = false WHERE t.task_id = ANY($1::bigint[])";
+
+  private static final String QUEUE =
+      """
+      SELECT count(*) FILTER (WHERE due <= now() AND NOT claimed),
+             count(*) FILTER (WHERE due > now() AND NOT claimed AND NOT unrecoverable),
+             count(*) FILTER (WHERE claimed),
+             count(*) FILTER (WHERE unrecoverable),
+             (SELECT completed FROM heal_count), (SELECT failed FROM heal_count)
+        FROM (SELECT due, unrecoverable, owner IS NOT NULL AND lease_until >= now() AS claimed
+                FROM heal_task WHERE state = 'open') t
+      """;
+
+  /// Claims that ended with their owner are no failures of the task. But one that outlives none of
+  /// those who take it may be what ends them, so from the fourth on it waits a little longer each
+  /// time.
+  ///
+  /// Who claims takes what comes first, so what he had is looked for there: whoever closes a
+  /// session holds up all commits, and the queue may be millions long. What is not found comes back
+  /// when its lease ends.
+  public static final String GIVE_BACK =
+      """
+      WITH first AS MATERIALIZED (
+        SELECT task_id, write_id, owner FROM heal_task WHERE completed IS NULL AND due <= now()
+         ORDER BY redundancy, priority DESC, created, task_id LIMIT 10000
+      )
+      UPDATE heal_task t
+         SET owner = NULL, lease_until = NULL,
+             due = now() + CASE WHEN t.attempt - t.settled < 4 THEN interval '0'
+                                ELSE interval '5 s' * least(2 ^ (t.attempt - t.settled - 4), 60) END
+        FROM (SELECT task_id FROM first WHERE owner = ANY($1::text[]) ORDER BY write_id) f,
+             LATERAL (SELECT h.task_id FROM heal_task h
+                       WHERE h.task_id = f.task_id AND h.state <> 'done'
+                         AND h.owner = ANY($1::text[]) FOR UPDATE) lost
+       WHERE t.task_id = lost.task_id
+      """;
+
+  private static final String HASTEN =
+      """
+      UPDATE heal_task t SET due = now()
+        FROM (SELECT task_id FROM heal_task
+               WHERE state = 'open' AND completed IS NULL AND owner IS NULL AND due > now()
+               ORDER BY redundancy, priority DESC, created, task_id
+               LIMIT $1 FOR UPDATE SKIP LOCKED) waiting
+       WHERE t.task_id = waiting.task_id
+      """;
+
+  private static String askedOnly(String claim) {
+    return claim.replace("(asked OR NOT $3)", "asked AND $3");
+  }
+
+  private final Database db;
+  private @Nullable Future<Queue> counting;
+
+  public HealClaimRepository(Database db) {
+    this.db = db;
+  }
+
+  /// Not repeated when its outcome is unknown: what was claimed comes back when the lease ends.
+  public Future<ClaimedHeals> claim(ClaimHeals request) {
+    if (request.max() < 1 || request.leaseMillis() < 1) {
+      throw SqlIds.invalid("claim at least one row for at least one millisecond");
+    }
+    return db.once(tx -> requireAlive(tx, request.owner()).compose(_ -> claim(tx, request)));
+  }
+
+  /// What an owner claimed after its session was closed would be given back by nobody.
+  private static Future<Void> requireAlive(SqlConnection tx, String owner) {
+    return Database.run(
+            tx,
+            "SELECT closed IS NULL AND lease_until > clock_timestamp() FROM write_session"
+                + " WHERE session_id = $1 FOR SHARE",
+            owner)
+        .map(rows -> {
+          if (rows.size() > 0 && !rows.iterator().next().getBoolean(0)) {
+            throw WriteSessionRepository.gone(owner);
+          }
+          return null;
+        });
+  }
+
+  private static Future<ClaimedHeals> claim(SqlConnection tx, ClaimHeals request) {
+    Database.inOrder(tx);
+    return Database.run(
+            tx,
+            request.onDemandOnly() ? CLAIM_ASKED : CLAIM,
+            request.owner(),
+            (double) request.leaseMillis(),
+            request.onDemandOnly(),
+            (long) Math.min(request.max(), CLAIMS_MAX),
+            request.holding() == null ? null : request.holding().toArray(Long[]::new))
+        .compose(rows -> {
+          var ids = HealRequestCompleter.ids(rows);
+          if (ids.isEmpty()) {
+            return Future.succeededFuture(new ClaimedHeals(List.of()));
+          }
+          return packed(tx, request)
+              .compose(more -> {
+                ids.addAll(more);
+                return tasks(tx, ids, request.absentAfterMillis());
+              });
+        });
+  }
+
+  private static Future<List<Long>> packed(SqlConnection tx, ClaimHeals request) {
+    var max = request.packedMax();
+    if (max == null || max < 1) {
+      return Future.succeededFuture(List.of());
+    }
+    return Database.run(
+            tx,
+            request.onDemandOnly() ? askedOnly(CLAIM_PACKED) : CLAIM_PACKED,
+            request.owner(),
+            (double) request.leaseMillis(),
+            request.onDemandOnly(),
+            (long) Math.min(max, PACKED_MAX))
+        .map(HealRequestCompleter::ids);
+  }
+
+  /// Gives back what closed sessions had claimed; their attempts stay counted, so that nothing they
+  /// still say is heard.
+  public static Future<Void> giveBack(SqlClient client, RowSet<Row> closedSessions) {
+    var owners = new ArrayList<String>();
+    closedSessions.forEach(row -> owners.add(row.getString(0)));
+    if (owners.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    Database.inOrder(client);
+    return Database.run(client, GIVE_BACK, (Object) owners.toArray(String[]::new)).mapEmpty();
+  }
+
+  public Future<HealsHastened> hasten(HastenHeals request) {
+    if (request.max() < 1 || request.max() > HASTENED_MAX) {
+      throw SqlIds.invalid("max must be 1 to " + HASTENED_MAX);
+    }
+    return db.tx(tx -> {
+      Database.inOrder(tx);
+      return Database.run(tx, HASTEN, (long) request.max())
+          .map(rows -> new HealsHastened(rows.rowCount()));
+    });
+  }
+
+  private static Future<ClaimedHeals> tasks(
+      SqlConnection tx, List<Long> ids, @Nullable Long absentAfterMillis) {
+    Database.planOnce(tx);
+    var array = (Object) ids.toArray(Long[]::new);
+    var tasks = Database.run(tx, TASKS, array);
+    var after = absentAfterMillis == null ? null : (Double) absentAfterMillis.doubleValue();
+    var damages = Database.run(tx, DAMAGES, array, after);
+    return Future.all(tasks, damages)
+        .map(_ -> read(tasks.result(), damages.result()))
+        .compose(found -> {
+          var gone = new HashSet<>(ids);
+          found.forEach(task -> gone.remove(task.taskId()));
+          return close(tx, List.copyOf(gone)).map(_ -> new ClaimedHeals(found));
+        });
+  }
+
+  /// Rows whose segment died without them being closed.
+  private static Future<Void> close(SqlConnection tx, List<Long> gone) {
+    return gone.isEmpty()
+        ? Future.succeededFuture()
+        : Database.run(tx, CLOSE_GONE, (Object) gone.toArray(Long[]::new))
+            .compose(_ -> HealRequestCompleter.finish(tx, gone));
+  }
+
+  private static List<HealTask> read(RowSet<Row> taskRows, RowSet<Row> damageRows) {
+    Map<Long, List<Damage>> known = new HashMap<>();
+    for (var row : damageRows) {
+      known.computeIfAbsent(row.getLong("task_id"), _ -> new ArrayList<>()).add(damage(row));
+    }
+    Map<UUID, Segment> segments = SegmentRowMapper.read(taskRows);
+    var tasks = new ArrayList<HealTask>();
+    var seen = new HashSet<Long>();
+    for (var row : taskRows) {
+      long taskId = row.getLong("task_id");
+      if (seen.add(taskId)) {
+        var segment = requireNonNull(segments.get(row.getUUID("write_id")));
+        tasks.add(task(row, segment, known.getOrDefault(taskId, List.of())));
+      }
+    }
+    return tasks;
+  }
+
+  private static HealTask task(Row row, Segment segment, List<Damage> known) {
+    var version = row.getUUID("version_id");
+    return new HealTask(
+        row.getLong("task_id"),
+        row.getInteger("attempt"),
+        row.getInteger("failures"),
+        row.getString("bucket"),
+        row.getString("key"),
+        version == null ? null : SqlIds.hex(version),
+        segment,
+        known,
+        PriorityCodec.of(row.getInteger("priority")),
+        row.getString("mode"),
+        row.getString("cause"),
+        row.getString("strategy"));
+  }
+
+  private static Damage damage(Row row) {
+    return new Damage(
+        SqlIds.hex(row.getUUID("write_id")),
+        row.getInteger("shard_index"),
+        SqlIds.hex(row.getUUID("attempt_id")),
+        row.getString("origin_id"),
+        ShardStatus.valueOf(row.getString("evidence")),
+        row.getBoolean("manifest_only"),
+        row.getString("detail"));
+  }
+
+  public Future<EmptyResponse> renew(RenewHeal request) {
+    return db.query(
+            "UPDATE heal_task SET lease_until = clock_timestamp() + $4 * interval '1 ms'"
+                + " WHERE task_id = $1 AND attempt = $2 AND owner = $3 AND state = 'open'",
+            request.taskId(),
+            request.attempt(),
+            request.owner(),
+            (double) request.leaseMillis())
+        .map(rows -> {
+          if (rows.rowCount() == 0) {
+            throw lost(request.taskId());
+          }
+          return new EmptyResponse();
+        });
+  }
+
+  /// Who asks while it is being counted waits for that count.
+  public Future<Queue> queue(GetQueue request) {
+    var running = counting;
+    if (running == null || running.isComplete()) {
+      running = count();
+      counting = running;
+    }
+    return running;
+  }
+
+  private Future<Queue> count() {
+    return db.query(QUEUE)
+        .map(rows -> {
+          var row = rows.iterator().next();
+          return new Queue(
+              row.getLong(0),
+              row.getLong(1),
+              row.getLong(2),
+              row.getLong(3),
+              row.getLong(4),
+              row.getLong(5));
+        });
+  }
+
+  static KintsugiException lost(long taskId) {
+    return SqlIds.conflict("claim", "the claim on task " + taskId + " was lost");
+  }
+}

@@ -1,0 +1,82 @@
+package io.kintsugi.catalog.heal;
+
+import io.kintsugi.catalog.db.Database;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.List;
+
+/// How requests end when the rows they joined do.
+public final class HealRequestCompleter {
+  /// Of two transactions that end the last rows of a request at once, neither sees what the other
+  /// did: the second waits here, and looks after that.
+  private static final String LOCK_REQUESTS =
+      """
+      SELECT FROM heal_request WHERE status IS NULL AND request_id IN (
+        SELECT request_id FROM heal_request_task WHERE task_id = ANY($1::bigint[]))
+       ORDER BY request_id FOR NO KEY UPDATE
+      """;
+
+  private static final String FINISH =
+      """
+      UPDATE heal_request r
+         SET ended = now(),
+             status = CASE WHEN d.mended THEN 'Completed' ELSE 'Cancelled' END,
+             reason = CASE WHEN NOT d.mended THEN 'the version was overwritten or deleted' END
+        FROM (SELECT rt.request_id, bool_or(t.outcome <> 'gone') AS mended
+                FROM heal_request_task rt JOIN heal_task t USING (task_id)
+               WHERE rt.request_id IN (SELECT request_id FROM heal_request_task
+                                        WHERE task_id = ANY($1::bigint[]))
+               GROUP BY rt.request_id HAVING bool_and(t.state = 'done')) d
+       WHERE r.request_id = d.request_id AND r.status IS NULL
+      """;
+
+  /// Whoever asks for a row at this moment holds it, and is waited for.
+  private static final String LOCK_ASKED =
+      """
+      SELECT FROM heal_task WHERE asked AND task_id IN (
+        SELECT task_id FROM heal_request_task WHERE request_id = ANY($1::bigint[]))
+       ORDER BY write_id FOR UPDATE
+      """;
+
+  /// A row is asked for while an open request waits for it.
+  private static final String UNASK =
+      """
+      UPDATE heal_task t SET asked = false
+       WHERE t.asked AND t.task_id IN (SELECT task_id FROM heal_request_task
+                                        WHERE request_id = ANY($1::bigint[]))
+         AND NOT EXISTS (SELECT FROM heal_request_task rt JOIN heal_request r USING (request_id)
+                          WHERE rt.task_id = t.task_id AND r.status IS NULL)
+      """;
+
+  private HealRequestCompleter() {}
+
+  public static List<Long> ids(RowSet<Row> rows) {
+    var ids = new ArrayList<Long>();
+    rows.forEach(row -> ids.add(row.getLong(0)));
+    return ids;
+  }
+
+  /// Ends the requests all of whose rows are done.
+  public static Future<Void> finish(SqlConnection tx, List<Long> taskIds) {
+    if (taskIds.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    return lockedFirst(tx, LOCK_REQUESTS, FINISH, taskIds);
+  }
+
+  /// After requests have ended while rows of theirs are still open.
+  static Future<Void> unask(SqlConnection tx, List<Long> requestIds) {
+    return requestIds.isEmpty()
+        ? Future.succeededFuture()
+        : lockedFirst(tx, LOCK_ASKED, UNASK, requestIds);
+  }
+
+  private static Future<Void> lockedFirst(
+      SqlConnection tx, String lock, String change, List<Long> ids) {
+    Object array = ids.toArray(Long[]::new);
+    return Database.run(tx, lock, array).compose(_ -> Database.run(tx, change, array)).mapEmpty();
+  }
+}

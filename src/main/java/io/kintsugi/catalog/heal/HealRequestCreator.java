@@ -1,0 +1,197 @@
+package io.kintsugi.catalog.heal;
+
+import io.kintsugi.catalog.bucket.VersioningMode;
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.PriorityCodec;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.object.ObjectRepository;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.OpenRequest;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// Opening a request: it joins the rows of its object's segments, or makes them.
+public final class HealRequestCreator {
+  private static final Set<String> MODES =
+      Set.of("RealTime", "Background", "OnDemand", "Emergency");
+
+  /// Requests are opened one at a time, so that their number is bounded exactly.
+  private static final String ONE_AT_A_TIME = "SELECT pg_advisory_xact_lock(715517)";
+
+  private static final String VERSION =
+      "SELECT b.bucket_id, v.version_id FROM bucket b"
+          + " LEFT JOIN object o ON o.bucket_id = b.bucket_id AND o.key = $2"
+          + " LEFT JOIN version v ON v.version_id = CASE WHEN $4::bool AND NOT o.null_version"
+          + " THEN (SELECT p.version_id FROM version p WHERE p.bucket_id = b.bucket_id"
+          + " AND p.key = $2 AND p.past AND p.null_version) ELSE coalesce($3::uuid, o.version_id)"
+          + " END AND v.bucket_id = b.bucket_id AND v.key = $2 AND v.died_at IS NULL"
+          + " AND NOT v.marker"
+          + " WHERE b.name = $1";
+
+  private static final String LOCK_SEGMENTS =
+      "SELECT write_id FROM segment WHERE live AND ((write_id = $1 AND owner_id = $1)"
+          + " OR (owner_id = $1 AND owner_id <> write_id)) ORDER BY write_id FOR SHARE";
+
+  /// Open rows, or those completed since the latest scan began, and just now: what was sound longer
+  /// ago must be looked at again before anybody is told that it is.
+  private static final String JOINABLE =
+      """
+      SELECT DISTINCT ON (write_id) write_id, task_id, state = 'open' AS open
+        FROM heal_task
+       WHERE write_id = ANY($1::uuid[])
+         AND (state = 'open' OR (state = 'done' AND outcome IN ('healed', 'healthy')
+              AND completed >= (SELECT max(created) FROM scan)
+              AND completed > now() - interval '5 minutes'))
+       ORDER BY write_id, (state = 'open') DESC, completed DESC
+      """;
+
+  /// Whoever asks does not wait for a back-off.
+  private static final String RAISE =
+      """
+      INSERT INTO heal_task (write_id, cause, priority, mode, asked, redundancy)
+      SELECT write_id, 'request', $2::int, $3, true, m FROM segment
+       WHERE write_id = ANY($1::uuid[]) ORDER BY write_id
+      ON CONFLICT (write_id) WHERE state = 'open' DO UPDATE
+         SET priority = greatest(heal_task.priority, excluded.priority), asked = true,
+             due = least(heal_task.due, now()),
+             mode = CASE WHEN heal_task.mode = 'Emergency' THEN heal_task.mode
+                         ELSE excluded.mode END
+      RETURNING task_id
+      """;
+
+  private final Database db;
+
+  public HealRequestCreator(Database db) {
+    this.db = db;
+  }
+
+  /// Not repeated when its outcome is unknown: it would be a second request.
+  public Future<HealRequest> open(OpenRequest request) {
+    if (!MODES.contains(request.mode())) {
+      throw SqlIds.invalid("a mode is one of " + MODES.stream().sorted().toList());
+    }
+    if (request.maxRetries() < 0) {
+      throw SqlIds.invalid("max_retries must not be negative");
+    }
+    SqlIds.requireText("key", request.key());
+    SqlIds.requireText("bucket", request.bucket());
+    return db.once(tx ->
+        Database.run(tx, ONE_AT_A_TIME)
+            .compose(_ -> requireRoom(tx, request))
+            .compose(_ -> version(tx, request))
+            .compose(version -> join(tx, request, version))
+            .compose(id -> HealRequestRepository.read(tx, id)));
+  }
+
+  private static Future<Void> requireRoom(SqlConnection tx, OpenRequest request) {
+    return Database.run(tx, "SELECT count(*) FROM heal_request WHERE status IS NULL")
+        .map(rows -> {
+          if (rows.iterator().next().getLong(0) >= request.capacity()) {
+            throw KintsugiException.of(
+                FailureCode.QUEUE_FULL,
+                "the heal queue is full: " + request.capacity() + " requests are open",
+                "capacity",
+                String.valueOf(request.capacity()));
+          }
+          return null;
+        });
+  }
+
+  private static Future<UUID> version(SqlConnection tx, OpenRequest request) {
+    boolean nullVersion = VersioningMode.NULL_ID.equals(request.versionId());
+    var named =
+        request.versionId() == null || nullVersion ? null : SqlIds.uuidOrNull(request.versionId());
+    if (request.versionId() != null && named == null && !nullVersion) {
+      throw SqlIds.notFound("version", "no version " + request.versionId());
+    }
+    return Database.run(tx, VERSION, request.bucket(), request.key(), named, nullVersion)
+        .map(rows -> {
+          if (rows.size() == 0) {
+            throw SqlIds.noBucket(request.bucket());
+          }
+          @Nullable UUID version = rows.iterator().next().getUUID("version_id");
+          if (version == null) {
+            throw request.versionId() == null
+                ? ObjectRepository.noKey(request.bucket(), request.key())
+                : SqlIds.notFound("version", "no version " + request.versionId());
+          }
+          return version;
+        });
+  }
+
+  private static Future<Long> join(SqlConnection tx, OpenRequest request, UUID version) {
+    return Database.run(tx, LOCK_SEGMENTS, version)
+        .map(HealRequestCreator::ids)
+        .compose(segments ->
+            Database.run(tx, JOINABLE, (Object) segments.toArray(UUID[]::new))
+                .compose(rows -> tasks(tx, request, segments, rows)))
+        .compose(tasks -> insert(tx, request, version, tasks));
+  }
+
+  private static Future<List<Long>> tasks(
+      SqlConnection tx, OpenRequest request, List<UUID> segments, RowSet<Row> joinable) {
+    var tasks = new ArrayList<Long>();
+    var raised = new ArrayList<>(segments);
+    for (var row : joinable) {
+      if (!row.getBoolean("open")) {
+        raised.remove(row.getUUID("write_id"));
+        tasks.add(row.getLong("task_id"));
+      }
+    }
+    return Database.run(
+            tx,
+            RAISE,
+            raised.toArray(UUID[]::new),
+            PriorityCodec.number(priority(request)),
+            request.mode())
+        .compose(rows -> {
+          var open = HealRequestCompleter.ids(rows);
+          tasks.addAll(open);
+          return DamageReportRepository.refresh(tx, open).map(_ -> tasks);
+        });
+  }
+
+  private static Future<Long> insert(
+      SqlConnection tx, OpenRequest request, UUID version, List<Long> tasks) {
+    return Database.run(
+            tx,
+            "INSERT INTO heal_request (bucket, key, version_id, priority, mode, max_retries)"
+                + " VALUES ($1, $2, $3, $4, $5, $6) RETURNING request_id",
+            request.bucket(),
+            request.key(),
+            version,
+            PriorityCodec.number(priority(request)),
+            request.mode(),
+            request.maxRetries())
+        .map(rows -> rows.iterator().next().getLong(0))
+        .compose(id ->
+            Database.run(
+                    tx,
+                    "INSERT INTO heal_request_task (request_id, task_id)"
+                        + " SELECT $1, unnest($2::bigint[])",
+                    id,
+                    tasks.toArray(Long[]::new))
+                .compose(_ -> HealRequestCompleter.finish(tx, tasks))
+                .map(_ -> id));
+  }
+
+  private static Priority priority(OpenRequest request) {
+    return request.mode().equals("Emergency") ? Priority.EMERGENCY : request.priority();
+  }
+
+  private static List<UUID> ids(RowSet<Row> rows) {
+    var ids = new ArrayList<UUID>();
+    rows.forEach(row -> ids.add(row.getUUID(0)));
+    return ids;
+  }
+}

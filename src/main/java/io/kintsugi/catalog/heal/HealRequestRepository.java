@@ -1,0 +1,197 @@
+package io.kintsugi.catalog.heal;
+
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.PriorityCodec;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogHealContract.CancelRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.FindRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
+import io.kintsugi.contract.catalog.CatalogHealContract.ListRequests;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlClient;
+import java.time.Instant;
+import java.time.OffsetDateTime;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Requests to heal an object, and how they stand; an open one stands as its rows do.
+public final class HealRequestRepository {
+  private static final int PAGE_MAX = 1000;
+
+  /// `$1` request, `$2` status, `$3` behind which id, `$4` how many. The place of a row is its rank
+  /// among all that wait; the pace is that of the latest hundred.
+  private static final String READ =
+      """
+      WITH wanted AS (
+        SELECT * FROM heal_request r
+         WHERE ($1::bigint IS NULL OR request_id = $1)
+           AND ($3::bigint IS NULL OR request_id < $3)
+           AND ($2::text IS NULL OR r.status = $2
+                OR (r.status IS NULL AND $2 IN ('Queued', 'Running')))
+      ), place AS (
+        SELECT task_id, row_number() OVER (
+                 ORDER BY due > now(), redundancy, priority DESC, created, task_id) AS place
+          FROM heal_task
+         WHERE state = 'open' AND (owner IS NULL OR lease_until < now())
+           AND EXISTS (SELECT FROM wanted WHERE status IS NULL)
+      ), pace AS (
+        SELECT coalesce(avg(extract(epoch FROM completed - claimed)), 1)::float8 AS seconds
+          FROM (SELECT completed, claimed FROM heal_task
+                 WHERE state = 'done' AND claimed IS NOT NULL ORDER BY task_id DESC LIMIT 100) x
+      ), standing AS (
+        SELECT w.*, t.*, pace.seconds, now() AS now,
+               CASE WHEN w.status IS NOT NULL THEN w.status
+                    WHEN t.running OR (t.some_done AND NOT t.all_done) THEN 'Running'
+                    ELSE 'Queued' END AS word
+          FROM wanted w CROSS JOIN pace CROSS JOIN LATERAL (
+            SELECT coalesce(bool_or(h.state = 'open' AND h.owner IS NOT NULL
+                                    AND h.lease_until >= now()), false) AS running,
+                   coalesce(bool_or(h.state = 'done'), false) AS some_done,
+                   coalesce(bool_and(h.state = 'done'), true) AS all_done,
+                   coalesce(max(rt.failures), 0) AS failures,
+                   coalesce(sum(s.k + s.m), 0)::int AS shards,
+                   min(p.place) AS place, max(h.due) AS due,
+                   coalesce(array_agg(h.result) FILTER (WHERE h.result IS NOT NULL), '{}')
+                     AS results
+              FROM heal_request_task rt JOIN heal_task h USING (task_id)
+              JOIN segment s ON s.write_id = h.write_id
+              LEFT JOIN place p ON p.task_id = h.task_id
+             WHERE rt.request_id = w.request_id) t
+      )
+      SELECT * FROM standing WHERE $2::text IS NULL OR word = $2
+       ORDER BY request_id DESC LIMIT $4
+      """;
+
+  private final Database db;
+
+  public HealRequestRepository(Database db) {
+    this.db = db;
+  }
+
+  static Future<HealRequest> read(SqlClient client, long requestId) {
+    return Database.run(client, READ, requestId, null, null, 1L)
+        .map(rows -> request(rows.iterator().next()));
+  }
+
+  public Future<HealRequest> find(FindRequest request) {
+    return db.query(READ, number(request.requestId()), null, null, 1L)
+        .map(rows -> {
+          if (rows.size() == 0) {
+            throw none(request.requestId());
+          }
+          return request(rows.iterator().next());
+        });
+  }
+
+  public Future<CatalogHealContract.HealRequests> list(ListRequests request) {
+    if (request.max() < 0 || request.max() > PAGE_MAX) {
+      throw SqlIds.invalid("max must be 0 to " + PAGE_MAX);
+    }
+    var after = request.after() == null ? null : number(request.after());
+    return db.query(READ, null, request.status(), after, request.max() + 1L)
+        .map(rows -> page(rows, request.max()));
+  }
+
+  private static CatalogHealContract.HealRequests page(RowSet<Row> rows, int max) {
+    var requests = new ArrayList<HealRequest>();
+    for (var row : rows) {
+      if (requests.size() == max) {
+        var next = max == 0 ? null : requests.getLast().requestId();
+        return new CatalogHealContract.HealRequests(requests, next);
+      }
+      requests.add(request(row));
+    }
+    return new CatalogHealContract.HealRequests(requests, null);
+  }
+
+  public Future<HealRequest> cancel(CancelRequest request) {
+    long id = number(request.requestId());
+    return db.tx(tx ->
+        Database.run(
+                tx,
+                "UPDATE heal_request SET status = 'Cancelled', ended = now()"
+                    + " WHERE request_id = $1 AND status IS NULL RETURNING request_id",
+                id)
+            .compose(rows ->
+                rows.size() > 0
+                    ? HealRequestCompleter.unask(tx, List.of(id))
+                    : Database.run(tx, "SELECT 1 FROM heal_request WHERE request_id = $1", id)
+                        .map(found -> ended(found, request.requestId())))
+            .compose(_ -> read(tx, id)));
+  }
+
+  private static @Nullable Void ended(RowSet<Row> found, String requestId) {
+    if (found.size() == 0) {
+      throw none(requestId);
+    }
+    throw SqlIds.conflict("request", requestId + " has ended already");
+  }
+
+  private static long number(String requestId) {
+    var number = SqlIds.number("heal", requestId);
+    if (number == null) {
+      throw none(requestId);
+    }
+    return number;
+  }
+
+  private static KintsugiException none(String requestId) {
+    return SqlIds.notFound("request", "no heal request " + requestId);
+  }
+
+  private static HealRequest request(Row row) {
+    var word = row.getString("word");
+    boolean queued = word.equals("Queued");
+    var place = row.getLong("place");
+    var version = row.getUUID("version_id");
+    return new HealRequest(
+        "heal-" + row.getLong("request_id"),
+        row.getString("bucket"),
+        row.getString("key"),
+        version == null ? null : SqlIds.hex(version),
+        PriorityCodec.of(row.getInteger("priority")),
+        row.getString("mode"),
+        word,
+        queued && place != null ? place.intValue() : null,
+        row.getInteger("failures"),
+        row.getInteger("max_retries"),
+        row.getOffsetDateTime("created").toInstant(),
+        queued && place != null ? estimate(row, place) : null,
+        instant(row.getOffsetDateTime("ended")),
+        result(row, word),
+        row.getString("reason"));
+  }
+
+  /// When it will be due, and those before it done.
+  private static Instant estimate(Row row, long place) {
+    var turn =
+        row.getOffsetDateTime("now")
+            .toInstant()
+            .plusMillis((long) ((place - 1) * row.getDouble("seconds") * 1000));
+    var due = instant(row.getOffsetDateTime("due"));
+    return due != null && due.isAfter(turn) ? due : turn;
+  }
+
+  private static @Nullable Instant instant(@Nullable OffsetDateTime time) {
+    return time == null ? null : time.toInstant();
+  }
+
+  private static @Nullable HealResult result(Row row, String word) {
+    var results = new ArrayList<HealResult>();
+    for (var json : row.getArrayOfStrings("results")) {
+      results.add(JsonCodec.decode(json, HealResult.class));
+    }
+    boolean completed = word.equals("Completed");
+    boolean failed = word.equals("Failed") || word.equals("Unrecoverable");
+    return completed || (failed && !results.isEmpty())
+        ? HealResultMerger.merge(results, row.getInteger("shards"))
+        : null;
+  }
+}

@@ -1,0 +1,224 @@
+package io.kintsugi.catalog.heal;
+
+import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.UnnestParameters;
+import io.kintsugi.catalog.gc.PackDeletionFence;
+import io.kintsugi.catalog.object.CommitDecision;
+import io.kintsugi.catalog.object.MissedShardEnqueuer;
+import io.kintsugi.catalog.object.SegmentRowMapper;
+import io.kintsugi.catalog.object.WriteSessionRepository;
+import io.kintsugi.contract.catalog.CatalogOutageContract.Spot;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.OpenRelays;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.RelaysOpened;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.SegmentSwapped;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.core.KintsugiException;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlClient;
+import io.vertx.sqlclient.SqlConnection;
+import java.time.OffsetDateTime;
+import java.util.List;
+import java.util.Objects;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// Finds segments that are narrower than they should be, and puts others in their place.
+public final class RestripeRepository {
+  /// Smaller ones are copies, however many origins there are.
+  private static final long SMALL_BYTES = 131_072;
+
+  /// Every copy lies where it can be written now, and a failure domain that has room for one has
+  /// none: what is written anew is then written to all that have one, and to more.
+  private static final String LACKS_COPIES =
+      """
+      c.k = 1 AND (
+        SELECT count(*) < 9 AND bool_and(coalesce(y.usable, false))
+          FROM location x LEFT JOIN spot y USING (origin_id) WHERE x.write_id = c.write_id)
+      AND EXISTS (
+        SELECT FROM spot s WHERE s.usable AND coalesce(s.room >= c.shard_bytes, true)
+                             AND s.domain NOT IN (
+          SELECT y.domain FROM location x JOIN spot y USING (origin_id)
+           WHERE x.write_id = c.write_id))
+      """;
+
+  private static final String OPEN =
+      """
+      WITH spot AS MATERIALIZED (
+        SELECT * FROM unnest($5::text[], $6::text[], $7::bool[], $8::bigint[])
+                      AS s(origin_id, domain, usable, room)
+      ), page AS MATERIALIZED (
+        SELECT write_id, owner_id, k, m, size_bytes, shard_bytes FROM segment
+         WHERE live AND write_id > $1 ORDER BY write_id LIMIT $2
+      ), opened AS (
+        INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)
+        SELECT c.write_id, 'relay', 0, 'Background', c.m
+          FROM page c JOIN version v ON v.version_id = c.owner_id JOIN bucket b USING (bucket_id)
+         WHERE CASE WHEN b.strategy = 'Replicated' THEN\
+      """
+          + " "
+          + LACKS_COPIES
+          + """
+                   ELSE c.size_bytes > $3 AND c.k < b.k AND c.m <= b.m AND b.k + b.m <= $4 END
+             ORDER BY c.write_id
+            ON CONFLICT (write_id) WHERE state = 'open' DO NOTHING
+            RETURNING write_id
+          )
+          SELECT (SELECT count(*) FROM opened), count(*), max(write_id::text)::uuid FROM page
+          """;
+
+  private static final String LOCK_OLD =
+      """
+      SELECT s.live, s.owner_id, s.ordinal, s.at_offset, s.size_bytes, v.bucket_id
+        FROM segment s LEFT JOIN version v ON v.version_id = s.owner_id
+       WHERE s.write_id = $1 FOR UPDATE OF s
+      """;
+
+  private final Database db;
+
+  public RestripeRepository(Database db) {
+    this.db = db;
+  }
+
+  public Future<RelaysOpened> open(OpenRelays request) {
+    var after = BackfillEnqueuer.after(request.after(), request.max());
+    var spots =
+        new UnnestParameters(
+            UnnestParameters.Type.TEXT,
+            UnnestParameters.Type.TEXT,
+            UnnestParameters.Type.BOOL,
+            UnnestParameters.Type.LONG);
+    for (var spot : Objects.requireNonNullElse(request.spots(), List.<Spot>of())) {
+      spots.add(spot.originId(), spot.domain(), spot.usable(), spot.roomBytes());
+    }
+    var values = spots.values(after, request.max(), SMALL_BYTES, request.domains());
+    return db.tx(tx -> Database.run(tx, OPEN, values))
+        .map(rows -> {
+          var row = rows.iterator().next();
+          boolean last = row.getLong(1) < request.max();
+          return new RelaysOpened(row.getLong(0), last ? null : SqlIds.hex(row.getUUID(2)));
+        });
+  }
+
+  /// The change that a swap is.
+  public record SegmentRelaid(String oldWriteId, String ownerId, Segment segment) {}
+
+  public Future<SegmentSwapped> swap(SwapSegment request) {
+    var old = SqlIds.uuid(request.oldWriteId());
+    CommitDecision.requireSession(request.sessionId(), request.segment().writeId());
+    CommitDecision.requireShards(request.sessionId(), request.segment());
+    return db.tx(tx -> {
+      var sessions = WriteSessionRepository.lock(tx, request.sessionId());
+      var segment = Database.run(tx, LOCK_OLD, old);
+      var claim =
+          Database.run(
+              tx, ShardLocationUpdater.LOCK_CLAIM, request.taskId(), request.attempt(), old);
+      var there =
+          Database.run(
+              tx,
+              "SELECT 1 FROM segment WHERE write_id = $1",
+              SqlIds.uuid(request.segment().writeId()));
+      var condemned = PackDeletionFence.among(tx, request.segment().locations().stream());
+      return Future.all(sessions, segment, claim, there, condemned)
+          .compose(_ -> {
+            if (there.result().size() > 0) {
+              return Future.succeededFuture(new SegmentSwapped(true));
+            }
+            var row = live(segment.result());
+            if (row == null) {
+              return Future.succeededFuture(new SegmentSwapped(false));
+            }
+            require(request, sessions.result(), claim.result(), row);
+            if (!condemned.result().isEmpty()) {
+              throw PackDeletionFence.refusal();
+            }
+            return swap(tx, request, row);
+          });
+    });
+  }
+
+  private static @Nullable Row live(RowSet<Row> rows) {
+    var row = rows.size() == 0 ? null : rows.iterator().next();
+    return row != null && row.getBoolean("live") && row.getInteger("bucket_id") != null
+        ? row
+        : null;
+  }
+
+  private static void require(
+      SwapSegment request, RowSet<Row> sessions, RowSet<Row> claim, Row old) {
+    var lowWater = sessions.size() == 0 ? null : sessions.iterator().next().getLong(1);
+    @Nullable KintsugiException refusal =
+        CommitDecision.session(request.sessionId(), List.of(request.segment()), lowWater);
+    if (refusal != null) {
+      throw refusal;
+    }
+    if (claim.size() == 0) {
+      throw HealClaimRepository.lost(request.taskId());
+    }
+    if (request.segment().sizeBytes() != old.getLong("size_bytes")) {
+      throw SqlIds.invalid("the new segment does not hold the bytes of the old one");
+    }
+  }
+
+  private static Future<SegmentSwapped> swap(SqlConnection tx, SwapSegment request, Row old) {
+    var owner = old.getUUID("owner_id");
+    var segment = standing(request.segment(), old.getInteger("ordinal"), old.getLong("at_offset"));
+    var missed = new MissedShardEnqueuer();
+    missed.add(old.getInteger("bucket_id"), List.of(segment));
+    var tick = new ChangeSequencer();
+    tick.change(
+        "segment-relaid", new SegmentRelaid(request.oldWriteId(), SqlIds.hex(owner), segment));
+    tick.segmentsWritten();
+    return replace(tx, request.oldWriteId(), owner, segment, null)
+        .compose(_ -> missed.insert(tx))
+        .compose(_ -> tick.take(tx))
+        .map(_ -> new SegmentSwapped(true));
+  }
+
+  /// @param at when it happened; null: now
+  private static Future<?> replace(
+      SqlClient client,
+      String oldWriteId,
+      UUID owner,
+      Segment segment,
+      @Nullable OffsetDateTime at) {
+    var rows = new SegmentRowMapper();
+    rows.add(owner, List.of(segment));
+    return rows.insert(client)
+        .compose(_ ->
+            Database.run(
+                client,
+                "UPDATE segment SET live = false, relaid = true,"
+                    + " died = coalesce($2::timestamptz, now()) WHERE write_id = $1",
+                SqlIds.uuid(oldWriteId),
+                at));
+  }
+
+  public static Future<?> replay(SqlClient client, SegmentRelaid relaid, OffsetDateTime at) {
+    return replace(client, relaid.oldWriteId(), SqlIds.uuid(relaid.ownerId()), relaid.segment(), at)
+        .compose(_ ->
+            Database.run(
+                client,
+                "UPDATE segment SET created = $2 WHERE write_id = $1",
+                SqlIds.uuid(relaid.segment().writeId()),
+                at));
+  }
+
+  private static Segment standing(Segment segment, int ordinal, long offset) {
+    return new Segment(
+        ordinal,
+        segment.writeId(),
+        offset,
+        segment.sizeBytes(),
+        segment.layout(),
+        segment.footerBytes(),
+        segment.footerSha256(),
+        segment.shardSha256(),
+        segment.shardBytes(),
+        segment.locations());
+  }
+}

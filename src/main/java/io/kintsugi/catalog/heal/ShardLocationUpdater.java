@@ -1,0 +1,304 @@
+package io.kintsugi.catalog.heal;
+
+import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.UnnestParameters;
+import io.kintsugi.catalog.gc.PackDeletionFence;
+import io.kintsugi.catalog.object.CommitDecision;
+import io.kintsugi.catalog.object.WriteSessionRepository;
+import io.kintsugi.catalog.origin.DrainRepository;
+import io.kintsugi.catalog.origin.OriginOutageRepository;
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogHealContract.Move;
+import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
+import io.kintsugi.contract.catalog.CatalogHealContract.ShardsMoved;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// Pointing location rows to rebuilt copies.
+public final class ShardLocationUpdater {
+  /// It may have to be changed in the end, see [#PACKED]; who waits for it holds no claim yet.
+  static final String LOCK_SEGMENT =
+      "SELECT live FROM segment WHERE write_id = $1 FOR NO KEY UPDATE";
+
+  static final String LOCK_CLAIM =
+      "SELECT 1 FROM heal_task WHERE task_id = $1 AND attempt = $2 AND write_id = $3"
+          + " AND state = 'open' AND owner IS NOT NULL FOR SHARE";
+
+  /// A row that points to the new copy already was moved by this very question, asked before. What
+  /// it pointed to until now is a remnant.
+  private static final String MOVE =
+      """
+      WITH wish AS (
+        SELECT * FROM unnest($2::int[], $3::uuid[], $4::uuid[], $5::text[], $6::text[], $7::bool[],
+                             $8::text[], $9::bigint[], $10::bigint[])
+               AS w(shard_index, old_attempt, attempt_id, origin_id, incarnation, landed,
+                    container, at_offset, length)
+      ), before AS (
+        SELECT w.shard_index FROM wish w JOIN location l ON l.write_id = $1
+           AND l.shard_index = w.shard_index AND l.attempt_id = w.attempt_id
+      ), moved AS (
+        UPDATE location l
+           SET attempt_id = w.attempt_id, origin_id = w.origin_id,
+               origin_incarnation = w.incarnation, container = w.container,
+               at_offset = w.at_offset, length = coalesce(w.length, s.shard_bytes),
+               state = CASE WHEN w.landed THEN 'landed' ELSE 'missed' END
+          FROM wish w, segment s
+         WHERE s.write_id = $1 AND l.write_id = $1 AND l.shard_index = w.shard_index
+           AND l.attempt_id = w.old_attempt
+        RETURNING l.shard_index
+      ), left_behind AS (
+        INSERT INTO remnant (write_id, shard_index, attempt_id, origin_id, origin_incarnation,
+                             container, length, since)
+        SELECT l.write_id, l.shard_index, l.attempt_id, l.origin_id, l.origin_incarnation,
+               l.container, l.length, now()
+          FROM moved m JOIN wish w USING (shard_index)
+          JOIN location l ON l.write_id = $1 AND l.shard_index = w.shard_index
+                         AND l.attempt_id = w.old_attempt
+        ON CONFLICT DO NOTHING
+      )
+      SELECT shard_index, false AS now FROM before UNION ALL SELECT shard_index, true FROM moved
+      ORDER BY 1
+      """;
+
+  /// Adds a copy beside those of absent origins, unless one is there that can be counted on; `$2`:
+  /// whatever is there.
+  private static final String ADD =
+      """
+      WITH wish AS (
+        SELECT * FROM unnest($3::int[], $4::uuid[], $5::text[], $6::text[], $7::bool[],
+                             $8::text[], $9::bigint[], $10::bigint[])
+               AS w(shard_index, attempt_id, origin_id, incarnation, landed, container, at_offset,
+                    length)
+      ), before AS (
+        SELECT w.shard_index FROM wish w JOIN location l ON l.write_id = $1
+           AND l.shard_index = w.shard_index AND l.attempt_id = w.attempt_id
+      ), added AS (
+        INSERT INTO location (write_id, shard_index, attempt_id, origin_id, origin_incarnation,
+                              container, at_offset, length, state)
+        SELECT s.write_id, w.shard_index, w.attempt_id, w.origin_id, w.incarnation, w.container,
+               w.at_offset, coalesce(w.length, s.shard_bytes),
+               CASE WHEN w.landed THEN 'landed' ELSE 'missed' END
+          FROM wish w JOIN segment s ON s.write_id = $1
+         WHERE $2 OR NOT EXISTS (
+           SELECT FROM location l JOIN origin o USING (origin_id)
+            WHERE l.write_id = $1 AND l.shard_index = w.shard_index
+              AND NOT EXISTS (SELECT FROM origin_absence a
+                               WHERE a.origin_id = l.origin_id AND a.absent)
+              AND NOT EXISTS (SELECT FROM heal_task t JOIN heal_damage d USING (task_id)
+                               WHERE t.write_id = $1 AND t.state = 'open'
+                                 AND d.attempt_id = l.attempt_id AND d.evidence <> 'ABSENT')
+              AND\
+      """
+          + " "
+          + OriginOutageRepository.VALID
+          + """
+              )
+            ON CONFLICT DO NOTHING
+            RETURNING shard_index
+          )
+          SELECT shard_index, false AS now FROM before UNION ALL SELECT shard_index, true FROM added
+          ORDER BY 1
+          """;
+
+  /// Whether all of its shards lie in packs now.
+  static final String PACKED =
+      """
+      UPDATE segment s SET packed = n.packed
+        FROM (SELECT bool_and(container IS NOT NULL) AS packed FROM location
+               WHERE write_id = $1) n
+       WHERE s.write_id = $1 AND s.packed <> n.packed
+      """;
+
+  private final Database db;
+
+  public ShardLocationUpdater(Database db) {
+    this.db = db;
+  }
+
+  public Future<ShardsMoved> move(MoveShards request) {
+    var writeId = SqlIds.uuid(request.writeId());
+    for (var move : request.moves()) {
+      CommitDecision.requireSession(request.sessionId(), move.location().attemptId());
+      CommitDecision.requirePlace(move.location());
+    }
+    return db.<ShardsMoved>tx(
+            tx -> {
+              var sessions = WriteSessionRepository.lock(tx, request.sessionId());
+              var segment = Database.run(tx, LOCK_SEGMENT, writeId);
+              var claim =
+                  Database.run(tx, LOCK_CLAIM, request.taskId(), request.attempt(), writeId);
+              var condemned =
+                  PackDeletionFence.among(
+                      tx, request.moves().stream().map(CatalogHealContract.Move::location));
+              return Future.all(sessions, segment, claim, condemned)
+                  .compose(_ -> {
+                    requireSession(request, sessions.result());
+                    if (!condemned.result().isEmpty()) {
+                      throw PackDeletionFence.refusal();
+                    }
+                    boolean live = isLive(segment.result());
+                    if (live && claim.result().size() == 0) {
+                      throw HealClaimRepository.lost(request.taskId());
+                    }
+                    return live
+                        ? moveLive(tx, request, writeId)
+                        : Future.succeededFuture(new ShardsMoved(List.of()));
+                  });
+            })
+        .onSuccess(_ -> CrashPoint.MOVE_MADE.pass());
+  }
+
+  private static void requireSession(MoveShards request, RowSet<Row> sessions) {
+    if (sessions.size() == 0) {
+      throw WriteSessionRepository.gone(request.sessionId());
+    }
+    long lowWater = sessions.iterator().next().getLong(1);
+    for (var move : request.moves()) {
+      if (CommitDecision.isBelow(move.location().attemptId(), lowWater)) {
+        throw SqlIds.conflict("session", "the move is below the low water of its session");
+      }
+    }
+  }
+
+  static boolean isLive(RowSet<Row> rows) {
+    return rows.size() > 0 && rows.iterator().next().getBoolean(0);
+  }
+
+  /// What changed: indexes that point to the copies named, and whether any did not before.
+  private record Pointed(List<Integer> indexes, boolean now) {}
+
+  /// Does what a change tells of, whatever else is there.
+  public static Future<?> replay(SqlConnection tx, MoveShards moved) {
+    var writeId = SqlIds.uuid(moved.writeId());
+    return point(tx, writeId, moved.moves(), true).compose(_ -> Database.run(tx, PACKED, writeId));
+  }
+
+  /// Points rows of a segment to other copies, or adds them.
+  private static Future<Pointed> point(
+      SqlConnection tx, UUID writeId, List<Move> moves, boolean whatever) {
+    var moved =
+        grid(
+            UnnestParameters.Type.INT,
+            UnnestParameters.Type.ID,
+            UnnestParameters.Type.ID,
+            UnnestParameters.Type.TEXT,
+            UnnestParameters.Type.TEXT,
+            UnnestParameters.Type.BOOL,
+            UnnestParameters.Type.TEXT,
+            UnnestParameters.Type.LONG,
+            UnnestParameters.Type.LONG);
+    var added =
+        grid(
+            UnnestParameters.Type.INT,
+            UnnestParameters.Type.ID,
+            UnnestParameters.Type.TEXT,
+            UnnestParameters.Type.TEXT,
+            UnnestParameters.Type.BOOL,
+            UnnestParameters.Type.TEXT,
+            UnnestParameters.Type.LONG,
+            UnnestParameters.Type.LONG);
+    for (var move : moves) {
+      add(move, moved, added);
+    }
+    var points = moved.isEmpty() ? none() : Database.run(tx, MOVE, moved.values(writeId));
+    return points.compose(first ->
+        (added.isEmpty() ? none() : Database.run(tx, ADD, added.values(writeId, whatever)))
+            .map(second -> pointed(first, second)));
+  }
+
+  private static UnnestParameters grid(UnnestParameters.Type... types) {
+    return new UnnestParameters(types);
+  }
+
+  private static Future<@Nullable RowSet<Row>> none() {
+    return Future.succeededFuture();
+  }
+
+  private static void add(Move move, UnnestParameters moved, UnnestParameters added) {
+    var location = move.location();
+    var packed = location.packed();
+    var old = move.oldAttemptId();
+    var index = location.index();
+    var attempt = SqlIds.uuid(location.attemptId());
+    var pack = packed == null ? null : packed.pack();
+    long offset = packed == null ? 0 : packed.offset();
+    var length = packed == null ? null : (Long) packed.sizeBytes();
+    var origin = location.originId();
+    var incarnation = location.incarnation();
+    if (old == null) {
+      added.add(index, attempt, origin, incarnation, location.landed(), pack, offset, length);
+    } else {
+      moved.add(
+          index,
+          SqlIds.uuid(old),
+          attempt,
+          origin,
+          incarnation,
+          location.landed(),
+          pack,
+          offset,
+          length);
+    }
+  }
+
+  @SafeVarargs
+  private static Pointed pointed(@Nullable RowSet<Row>... responses) {
+    var indexes = new ArrayList<Integer>();
+    boolean now = false;
+    for (var rows : responses) {
+      if (rows != null) {
+        for (var row : rows) {
+          indexes.add(row.getInteger(0));
+          now |= row.getBoolean(1);
+        }
+      }
+    }
+    return new Pointed(indexes, now);
+  }
+
+  private static Future<ShardsMoved> moveLive(SqlConnection tx, MoveShards request, UUID writeId) {
+    return point(tx, writeId, request.moves(), false)
+        .compose(pointed -> {
+          var response = new ShardsMoved(pointed.indexes());
+          if (!pointed.now()) {
+            return Future.succeededFuture(response);
+          }
+          var tick = new ChangeSequencer();
+          tick.change("shards-moved", moved(request, pointed.indexes()));
+          return Database.run(tx, PACKED, writeId)
+              .compose(_ -> DrainRepository.noteMoved(tx, request.taskId(), writeId, left(request)))
+              .compose(_ -> tick.take(tx))
+              .map(_ -> {
+                CrashPoint.MOVE_OPEN.pass();
+                return response;
+              });
+        });
+  }
+
+  private static List<UUID> left(MoveShards request) {
+    return request.moves().stream()
+        .map(Move::oldAttemptId)
+        .filter(Objects::nonNull)
+        .map(SqlIds::uuid)
+        .toList();
+  }
+
+  private static MoveShards moved(MoveShards request, List<Integer> indexes) {
+    return new MoveShards(
+        request.sessionId(),
+        request.taskId(),
+        request.attempt(),
+        request.writeId(),
+        request.moves().stream().filter(m -> indexes.contains(m.location().index())).toList());
+  }
+}

@@ -1,0 +1,384 @@
+package io.kintsugi.catalog.object;
+
+import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlKeyOrder;
+import io.kintsugi.catalog.db.TransactionConflictException;
+import io.kintsugi.catalog.gc.PackDeletionFence;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.FindUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.ListParts;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.Part;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.Parts;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.UUID;
+
+/// Multipart uploads and their parts, until they are completed or aborted.
+public final class MultipartUploadRepository {
+  static final String COLUMNS =
+      "u.upload_id, u.key, u.content_type, u.headers, u.metadata, u.created, u.state,"
+          + " u.version_id, u.named, b.bucket_id, b.name";
+
+  /// One upload that its bucket and key name too; all parameters must match.
+  static final String FIND =
+      "SELECT "
+          + COLUMNS
+          + " FROM upload u JOIN bucket b USING (bucket_id)"
+          + " WHERE u.upload_id = $1 AND b.name = $2 AND u.key = $3";
+
+  private static final String PARTS =
+      "SELECT number, size_bytes, etag, created FROM part"
+          + " WHERE upload_id = $1 AND number > $2 ORDER BY number LIMIT $3";
+
+  private static final String LIST =
+      "SELECT "
+          + COLUMNS
+          + " FROM upload u JOIN bucket b USING (bucket_id)"
+          + " WHERE b.name = $1 AND u.state = 'open' AND u.key >= $2 AND (u.key < $3 OR $3 = '')"
+          + " AND (u.key > $4 OR (u.key = $4 AND u.upload_id > $5::uuid))"
+          + " ORDER BY u.key, u.upload_id LIMIT $6";
+
+  private static final int PAGE_MAX = 1000;
+  private static final String LAST_ID = "ffffffff-ffff-ffff-ffff-ffffffffffff";
+  private static final String FIRST_ID = "00000000-0000-0000-0000-000000000000";
+
+  private final Database db;
+  private final RuntimeEnvironment env;
+
+  public MultipartUploadRepository(Database db, RuntimeEnvironment env) {
+    this.db = db;
+    this.env = env;
+  }
+
+  /// The id begins with the time, so that ids of one key sort by age.
+  public Future<Upload> create(CreateUpload request) {
+    SqlIds.requireKey(request.key());
+    CommitDecision.requireInfo(request.info());
+    var info = request.info();
+    var id =
+        new UUID(
+            env.clock().millis() << 16 | env.random().nextInt(0x10000), env.random().nextLong());
+    return db.tx(tx ->
+        ObjectRowMapper.lockBucket(tx, request.bucket())
+            .compose(buckets -> {
+              var bucket = buckets.get(request.bucket());
+              if (bucket == null) {
+                throw SqlIds.noBucket(request.bucket());
+              }
+              return Database.run(
+                  tx,
+                  "INSERT INTO upload (upload_id, bucket_id, key, content_type, headers,"
+                      + " metadata) VALUES ($1, $2, $3, $4, $5::text::jsonb,"
+                      + " $6::text::jsonb) ON CONFLICT DO NOTHING",
+                  id,
+                  bucket.id(),
+                  request.key(),
+                  info.contentType(),
+                  ChangeSequencer.canonical(info.headers()),
+                  ChangeSequencer.canonical(info.metadata()));
+            })
+            .compose(_ -> Database.run(tx, FIND, id, request.bucket(), request.key()))
+            .map(rows -> upload(rows.iterator().next()))
+            .compose(upload -> noted(tx, "upload-created", upload)));
+  }
+
+  public Future<Upload> find(FindUpload request) {
+    var id = id(request.uploadId());
+    return db.query(FIND, id, request.bucket(), request.key())
+        .map(rows -> upload(open(rows, request.uploadId())));
+  }
+
+  public Future<Parts> parts(ListParts request) {
+    var id = id(request.uploadId());
+    return db.query(FIND, id, request.bucket(), request.key())
+        .map(rows -> upload(open(rows, request.uploadId())))
+        .compose(upload ->
+            db.query(PARTS, id, request.afterNumber(), bounded(request.max()) + 1)
+                .map(rows -> parts(upload, rows, request.max())));
+  }
+
+  private static Parts parts(Upload upload, RowSet<Row> rows, int max) {
+    var parts = new ArrayList<Part>();
+    rows.forEach(row -> parts.add(part(row)));
+    return new Parts(upload, parts.subList(0, Math.min(max, parts.size())), parts.size() > max);
+  }
+
+  public Future<CatalogMultipartContract.Uploads> list(ListUploads request) {
+    SqlIds.requireText("prefix", request.prefix());
+    var afterKey = request.afterKey() == null ? "" : request.afterKey();
+    SqlIds.requireText("key marker", afterKey);
+    var afterId = request.afterId() == null ? null : SqlIds.uuidOrNull(request.afterId());
+    var behind = SqlKeyOrder.behind(request.prefix());
+    // A marker without an id is behind all uploads of its key.
+    var from = request.afterKey() == null ? FIRST_ID : LAST_ID;
+    return db.query("SELECT 1 FROM bucket WHERE name = $1", request.bucket())
+        .compose(rows -> {
+          if (rows.size() == 0) {
+            throw SqlIds.noBucket(request.bucket());
+          }
+          return db.query(
+              LIST,
+              request.bucket(),
+              request.prefix(),
+              behind == null ? "" : behind,
+              afterKey,
+              afterId == null ? UUID.fromString(from) : afterId,
+              bounded(request.max()) + 1);
+        })
+        .map(rows -> {
+          var uploads = new ArrayList<Upload>();
+          rows.forEach(row -> uploads.add(upload(row)));
+          int size = Math.min(request.max(), uploads.size());
+          return new CatalogMultipartContract.Uploads(
+              uploads.subList(0, size), uploads.size() > request.max());
+        });
+  }
+
+  /// Sessions first, then the upload, then the part: the order in which everybody locks.
+  public Future<Part> commitPart(CommitPart request) {
+    requirePart(request);
+    var uploadId = id(request.uploadId());
+    var partId = SqlIds.uuid(request.segments().getFirst().writeId());
+    return db.<Part>tx(
+            tx -> {
+              var sessions = WriteSessionRepository.lock(tx, request.sessionId());
+              var uploads =
+                  Database.run(
+                      tx, FIND + " FOR SHARE OF u", uploadId, request.bucket(), request.key());
+              var known =
+                  Database.run(tx, "SELECT s.created FROM segment s WHERE s.write_id = $1", partId);
+              var condemned =
+                  PackDeletionFence.among(
+                      tx,
+                      request.segments().stream().flatMap(segment -> segment.locations().stream()));
+              return Future.all(sessions, uploads, known, condemned)
+                  .compose(_ -> {
+                    for (var row : known.result()) {
+                      return Future.succeededFuture(
+                          new Part(
+                              request.number(),
+                              request.sizeBytes(),
+                              request.etag(),
+                              row.getOffsetDateTime(0).toInstant()));
+                    }
+                    var upload = open(uploads.result(), request.uploadId());
+                    requireSession(request, sessions.result());
+                    if (!condemned.result().isEmpty()) {
+                      throw PackDeletionFence.refusal();
+                    }
+                    return enter(tx, request, uploadId, partId, upload.getInteger("bucket_id"));
+                  });
+            })
+        .onSuccess(_ -> CrashPoint.PART_MADE.pass());
+  }
+
+  private static void requireSession(CommitPart request, RowSet<Row> sessions) {
+    Long lowWater = sessions.size() == 0 ? null : sessions.iterator().next().getLong(1);
+    var failure = CommitDecision.session(request.sessionId(), request.segments(), lowWater);
+    if (failure != null) {
+      throw failure;
+    }
+  }
+
+  private static void requirePart(CommitPart request) {
+    if (request.number() < 1 || request.number() > MultipartPartValidator.PARTS_MAX) {
+      throw SqlIds.invalid("a part's number is 1 to " + MultipartPartValidator.PARTS_MAX);
+    }
+    if (!MultipartPartValidator.isMd5(request.etag())) {
+      throw SqlIds.invalid("a part's etag is the MD5 of its bytes in 32 hex digits");
+    }
+    CommitDecision.requireSegments(request.sessionId(), request.segments(), request.sizeBytes());
+  }
+
+  private static Future<Part> enter(
+      SqlConnection tx, CommitPart request, UUID uploadId, UUID partId, int bucketId) {
+    var segments = new SegmentRowMapper();
+    segments.add(partId, request.segments());
+    var missed = new MissedShardEnqueuer();
+    missed.add(bucketId, request.segments());
+    return replaced(tx, uploadId, request.number())
+        .compose(old -> DeadSegmentMarker.bury(tx, old))
+        .compose(_ -> save(tx, request, uploadId, partId))
+        .compose(part ->
+            Future.all(segments.insert(tx), missed.insert(tx))
+                .compose(_ -> {
+                  var tick = new ChangeSequencer();
+                  tick.change("part-committed", request);
+                  tick.segmentsWritten();
+                  return tick.take(tx);
+                })
+                .map(_ -> {
+                  CrashPoint.PART_OPEN.pass();
+                  return part;
+                }));
+  }
+
+  /// What is taken away here is what is buried then, and nothing else: of several who write the
+  /// same part at once all but the first find nothing to take away.
+  private static Future<List<UUID>> replaced(SqlConnection tx, UUID uploadId, int number) {
+    return removed(
+        tx,
+        "DELETE FROM part WHERE upload_id = $1 AND number = $2 RETURNING part_id",
+        uploadId,
+        number);
+  }
+
+  /// Whoever finds the part there again, because somebody else was quicker, begins anew.
+  private static Future<Part> save(
+      SqlConnection tx, CommitPart request, UUID uploadId, UUID partId) {
+    return Database.run(
+            tx,
+            "INSERT INTO part (upload_id, number, part_id, size_bytes, etag, segments)"
+                + " VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING"
+                + " RETURNING number, size_bytes, etag, created",
+            uploadId,
+            request.number(),
+            partId,
+            request.sizeBytes(),
+            request.etag(),
+            request.segments().size())
+        .map(rows -> {
+          if (rows.size() == 0) {
+            throw new TransactionConflictException();
+          }
+          return part(rows.iterator().next());
+        });
+  }
+
+  public Future<EmptyResponse> abort(AbortUpload request) {
+    var uploadId = id(request.uploadId());
+    return db.tx(tx ->
+        Database.run(tx, FIND + " FOR UPDATE OF u", uploadId, request.bucket(), request.key())
+            .compose(rows -> {
+              for (var row : rows) {
+                if (row.getString("state").equals("aborted")) {
+                  return Future.succeededFuture(new EmptyResponse());
+                }
+              }
+              open(rows, request.uploadId());
+              return abandon(tx, uploadId, request);
+            }));
+  }
+
+  private static Future<EmptyResponse> abandon(
+      SqlConnection tx, UUID uploadId, AbortUpload request) {
+    return Database.run(tx, "UPDATE upload SET state = 'aborted' WHERE upload_id = $1", uploadId)
+        .compose(_ -> removeParts(tx, uploadId))
+        .compose(parts -> DeadSegmentMarker.bury(tx, parts))
+        .compose(_ -> noted(tx, "upload-aborted", request))
+        .map(_ -> new EmptyResponse());
+  }
+
+  /// Ends all that are open in a bucket which is about to go, and notes so.
+  public static Future<Void> abandonAll(
+      SqlConnection tx, ChangeSequencer tick, int bucketId, String bucket) {
+    return Database.run(
+            tx,
+            "UPDATE upload SET state = 'aborted' WHERE bucket_id = $1 AND state = 'open'"
+                + " RETURNING upload_id, key",
+            bucketId)
+        .compose(rows -> {
+          var ids = new ArrayList<UUID>();
+          for (var row : rows) {
+            var id = row.getUUID("upload_id");
+            ids.add(id);
+            tick.change(
+                "upload-aborted", new AbortUpload(bucket, row.getString("key"), SqlIds.hex(id)));
+          }
+          return removed(
+              tx,
+              "DELETE FROM part WHERE upload_id = ANY($1::uuid[]) RETURNING part_id",
+              (Object) ids.toArray(UUID[]::new));
+        })
+        .compose(parts -> DeadSegmentMarker.bury(tx, parts));
+  }
+
+  static Future<List<UUID>> removeParts(SqlConnection tx, UUID uploadId) {
+    return removed(tx, "DELETE FROM part WHERE upload_id = $1 RETURNING part_id", uploadId);
+  }
+
+  private static Future<List<UUID>> removed(SqlConnection tx, String sql, Object... values) {
+    return Database.run(tx, sql, values)
+        .map(rows -> {
+          var ids = new ArrayList<UUID>();
+          rows.forEach(row -> ids.add(row.getUUID(0)));
+          return ids;
+        });
+  }
+
+  private static <R extends Record> Future<R> noted(SqlConnection tx, String kind, R body) {
+    var tick = new ChangeSequencer();
+    tick.change(kind, body);
+    return tick.take(tx).map(_ -> body);
+  }
+
+  static UUID id(String uploadId) {
+    var id = SqlIds.uuidOrNull(uploadId);
+    if (id == null) {
+      throw noUpload(uploadId);
+    }
+    return id;
+  }
+
+  static KintsugiException noUpload(String uploadId) {
+    return SqlIds.notFound("upload", "no open upload " + uploadId);
+  }
+
+  private static Row open(RowSet<Row> rows, String uploadId) {
+    for (var row : rows) {
+      if (row.getString("state").equals("open")) {
+        return row;
+      }
+    }
+    throw noUpload(uploadId);
+  }
+
+  private static int bounded(int max) {
+    if (max < 0 || max > PAGE_MAX) {
+      throw SqlIds.invalid("max must be 0 to " + PAGE_MAX);
+    }
+    return max;
+  }
+
+  static Upload upload(Row row) {
+    var created = row.getOffsetDateTime("created").toInstant();
+    var info =
+        new ObjectInfo(
+            0,
+            "",
+            row.getString("content_type"),
+            ObjectRowMapper.texts(row.getJsonObject("headers")),
+            ObjectRowMapper.texts(row.getJsonObject("metadata")),
+            created);
+    return new Upload(
+        SqlIds.hex(row.getUUID("upload_id")),
+        row.getString("name"),
+        row.getString("key"),
+        info,
+        created);
+  }
+
+  private static Part part(Row row) {
+    return new Part(
+        row.getInteger("number"),
+        row.getLong("size_bytes"),
+        row.getString("etag"),
+        row.getOffsetDateTime("created").toInstant());
+  }
+}

@@ -1,0 +1,28 @@
+package io.kintsugi.catalog.object;
+
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.UnnestParameters;
+import io.kintsugi.contract.model.Segment;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.SqlConnection;
+import java.time.OffsetDateTime;
+import java.util.List;
+
+/// When segments were committed that are entered now.
+public final class SegmentCommitTimes {
+  private final UnnestParameters grid =
+      new UnnestParameters(UnnestParameters.Type.ID, UnnestParameters.Type.TIME);
+
+  public void add(List<Segment> segments, OffsetDateTime at) {
+    segments.forEach(segment -> grid.add(SqlIds.uuid(segment.writeId()), at));
+  }
+
+  public Future<?> set(SqlConnection tx) {
+    return Database.run(
+        tx,
+        "UPDATE segment s SET created = u.at FROM unnest($1::uuid[], $2::timestamptz[])"
+            + " AS u(write_id, at) WHERE s.write_id = u.write_id",
+        grid.values());
+  }
+}

@@ -1,0 +1,368 @@
+package io.kintsugi.catalog.origin;
+
+import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.UnnestParameters;
+import io.kintsugi.catalog.heal.DamageReportRepository;
+import io.kintsugi.contract.catalog.CatalogRegistryContract;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.CountUsage;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.Drain;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.MovesOpened;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.OpenMoves;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginUsage;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.Usages;
+import io.kintsugi.contract.origin.OriginRegistryContract.Usage;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.time.OffsetDateTime;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// What is to be moved from one origin to others though nothing is wrong with it, and how far that
+/// is. The moves themselves are rows of the heal queue.
+public final class DrainRepository {
+  private static final int OPENED_MAX = 10_000;
+  private static final Set<String> STATES = Set.of("running", "paused", "done");
+  private static final Set<String> CAUSES = Set.of("drain", "rebalance");
+
+  /// A shard that some origin `$1` has, and that lies on no other that is neither one of them nor
+  /// absent, or is damaged there.
+  private static final String NEEDED =
+      "l.origin_id = ANY($1::text[]) AND s.live AND "
+          + OriginOutageRepository.VALID
+          + """
+           AND NOT EXISTS (
+             SELECT FROM location x JOIN origin q ON q.origin_id = x.origin_id
+              WHERE x.write_id = l.write_id AND x.shard_index = l.shard_index
+                AND x.attempt_id <> l.attempt_id AND x.state = 'landed' AND q.state = 'ready'
+                AND q.incarnation = x.origin_incarnation AND NOT x.origin_id = ANY($1::text[])
+                AND NOT EXISTS (SELECT FROM origin_absence a
+                                 WHERE a.origin_id = x.origin_id AND a.absent)
+                AND NOT EXISTS (SELECT FROM heal_task t JOIN heal_damage d USING (task_id)
+                                 WHERE t.write_id = x.write_id AND t.state = 'open'
+                                   AND d.attempt_id = x.attempt_id))
+          """;
+
+  /// What each origin has that lies nowhere else, where nothing counts that is away now.
+  static final String LEFT =
+      "SELECT l.origin_id, count(*), sum(l.length)::bigint FROM location l"
+          + " JOIN origin o USING (origin_id) JOIN segment s USING (write_id) WHERE "
+          + NEEDED.replace(" AND a.absent", "")
+          + " GROUP BY l.origin_id";
+
+  private static final String LIST =
+      "SELECT origin_id, state, towards, began, moved_segments, moved_bytes FROM origin_drain"
+          + " ORDER BY origin_id";
+
+  /// One that has several such shards comes as often.
+  private static final String CANDIDATES =
+      "WITH spot AS MATERIALIZED ("
+          + " SELECT * FROM unnest($2::text[], $3::text[], $4::bool[]) AS s(origin_id, domain,"
+          + " usable)), candidate AS (SELECT l.write_id, s.k, s.m FROM location l"
+          + " JOIN origin o USING (origin_id) JOIN segment s USING (write_id) WHERE "
+          + NEEDED
+          + """
+           AND NOT EXISTS (SELECT FROM heal_task t
+                            WHERE t.write_id = l.write_id AND t.state = 'open')
+          )
+          """;
+
+  /// A failure domain that nothing of the segment lies in but what is to leave.
+  private static final String FREE =
+      """
+      EXISTS (
+        SELECT FROM spot s WHERE s.usable AND s.domain NOT IN (
+          SELECT coalesce(y.domain, x.origin_id) FROM location x LEFT JOIN spot y USING (origin_id)
+           WHERE x.write_id = c.write_id AND NOT x.origin_id = ANY($1::text[])))\
+      """;
+
+  /// A copy on every origin, and so many of them elsewhere that can be counted on.
+  private static final String SPARED =
+      """
+      c.k = 1 AND $7::int <= (
+        SELECT count(DISTINCT x.origin_id) FROM location x JOIN origin q USING (origin_id)
+         WHERE x.write_id = c.write_id AND NOT x.origin_id = ANY($1::text[])
+           AND x.state = 'landed' AND q.state = 'ready' AND q.incarnation = x.origin_incarnation
+           AND NOT EXISTS (SELECT FROM origin_absence a
+                            WHERE a.origin_id = x.origin_id AND a.absent)) AND\
+      """
+          + " "
+          + DamageReportRepository.EVERYWHERE;
+
+  private static final String OPEN =
+      CANDIDATES
+          + """
+          , opened AS (
+            INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)
+            SELECT f.write_id, $5, 0, 'Background', f.m
+              FROM (SELECT c.write_id, c.m FROM candidate c WHERE\
+          """
+          + " CASE WHEN $5 = 'drain' THEN "
+          + FREE
+          + " OR "
+          + SPARED
+          + " ELSE NOT (c.k = 1 AND "
+          + DamageReportRepository.EVERYWHERE
+          + ") AND "
+          + FREE
+          + " END"
+          + """
+           AND c.write_id > $8 ORDER BY c.write_id LIMIT $6) f ORDER BY f.write_id
+            ON CONFLICT (write_id) WHERE state = 'open' DO NOTHING
+            RETURNING write_id
+          )
+          SELECT count(*), max(write_id::text)::uuid FROM opened
+          """;
+
+  private static final String WAITING =
+      CANDIDATES + "SELECT count(DISTINCT write_id) FROM candidate";
+
+  /// Whoever reports damage of one of them at this moment holds its row, and is waited for: what he
+  /// says of it is seen only after that.
+  private static final String LOCK_QUEUED =
+      "SELECT FROM heal_task WHERE state = 'open' AND owner IS NULL AND cause = $1"
+          + " ORDER BY write_id FOR UPDATE";
+
+  /// What nobody works on now, and of which nothing is wrong.
+  private static final String UNQUEUE =
+      """
+      UPDATE heal_task t SET state = 'done', outcome = 'interrupted', completed = now()
+       WHERE state = 'open' AND owner IS NULL AND cause = $1 AND NOT asked
+         AND NOT EXISTS (SELECT FROM heal_damage d WHERE d.task_id = t.task_id)
+         AND ($1 = 'rebalance' OR NOT EXISTS (
+           SELECT FROM location l JOIN origin_drain r USING (origin_id)
+            WHERE l.write_id = t.write_id AND r.state = 'running'))
+      """;
+
+  private static final String MOVED =
+      """
+      WITH gone AS (
+        SELECT r.origin_id, count(*) AS shards, sum(r.length) AS bytes FROM remnant r
+         WHERE r.write_id = $1 AND r.attempt_id = ANY($2::uuid[]) GROUP BY r.origin_id
+      ), told AS (
+        SELECT origin_id, shards, bytes FROM gone
+        UNION ALL
+        SELECT '*', sum(shards), sum(bytes) FROM gone
+         WHERE EXISTS (SELECT FROM heal_task WHERE task_id = $3 AND cause = 'rebalance')
+      )
+      UPDATE origin_drain d SET moved_segments = d.moved_segments + t.shards,
+             moved_bytes = d.moved_bytes + t.bytes
+        FROM told t WHERE t.origin_id = d.origin_id AND t.shards > 0
+      """;
+
+  private static final String USAGE =
+      """
+      SELECT origin_id, sum(bytes) FILTER (WHERE live)::bigint,
+             sum(bytes) FILTER (WHERE NOT live)::bigint, sum(shards) FILTER (WHERE live)::bigint
+        FROM (SELECT l.origin_id, s.live, sum(l.length) AS bytes, count(*) AS shards
+                FROM location l JOIN segment s USING (write_id)
+               WHERE l.state = 'landed' GROUP BY 1, 2
+              UNION ALL
+              SELECT origin_id, false, sum(length), 0 FROM remnant GROUP BY 1) u
+       GROUP BY origin_id ORDER BY origin_id
+      """;
+
+  private final Database db;
+
+  /// How far the segments were gone through, by cause.
+  private final Map<String, Reached> reached = new HashMap<>();
+
+  private @Nullable Counting counting;
+
+  private record Reached(List<String> from, UUID writeId) {}
+
+  private record Counting(List<String> ids, Future<RowSet<Row>> left) {}
+
+  public DrainRepository(Database db) {
+    this.db = db;
+  }
+
+  public Future<CatalogRegistryContract.Drains> list(ListDrains request) {
+    return db.query(LIST)
+        .compose(rows -> {
+          var ids = new ArrayList<String>();
+          rows.forEach(row -> ids.add(row.getString("origin_id")));
+          return request.counted() && !ids.isEmpty()
+              ? left(ids).map(left -> read(rows, left))
+              : Future.succeededFuture(read(rows, null));
+        });
+  }
+
+  /// Who asks while it is being counted waits for that count.
+  private Future<RowSet<Row>> left(List<String> ids) {
+    var running = counting;
+    if (running != null && running.ids().equals(ids) && !running.left().isComplete()) {
+      return running.left();
+    }
+    var begun = new Counting(ids, db.query(LEFT, (Object) ids.toArray(String[]::new)));
+    counting = begun;
+    return begun.left();
+  }
+
+  private static CatalogRegistryContract.Drains read(RowSet<Row> rows, @Nullable RowSet<Row> left) {
+    var drains = new ArrayList<Drain>();
+    for (var row : rows) {
+      var id = row.getString("origin_id");
+      long segments = left == null ? -1 : 0;
+      long bytes = segments;
+      for (var count : left == null ? List.<Row>of() : left) {
+        if (count.getString(0).equals(id)) {
+          segments = count.getLong(1);
+          bytes = count.getLong(2);
+        }
+      }
+      drains.add(
+          new Drain(
+              id,
+              row.getString("state"),
+              row.getString("towards"),
+              row.getOffsetDateTime("began").toInstant(),
+              segments,
+              bytes,
+              row.getLong("moved_segments"),
+              row.getLong("moved_bytes")));
+    }
+    return new CatalogRegistryContract.Drains(drains);
+  }
+
+  /// A drain as a change tells it.
+  public record Saved(String originId, @Nullable String state, @Nullable String towards) {}
+
+  public Future<CatalogRegistryContract.Drains> save(SaveDrain request) {
+    var state = request.state();
+    if (state != null && !STATES.contains(state)) {
+      throw SqlIds.invalid("a drain's state is one of " + STATES.stream().sorted().toList());
+    }
+    var cause =
+        request.originId().equals(CatalogRegistryContract.REBALANCE) ? "rebalance" : "drain";
+    return db.tx(
+            tx -> {
+              var saved = new Saved(request.originId(), state, request.towards());
+              var tick = new ChangeSequencer();
+              tick.change("drain-saved", saved);
+              return replay(tx, saved, null)
+                  .compose(_ ->
+                      Objects.equals(state, "running")
+                          ? Future.succeededFuture()
+                          : Database.run(tx, LOCK_QUEUED, cause)
+                              .compose(_ -> Database.run(tx, UNQUEUE, cause)))
+                  .compose(_ -> tick.take(tx));
+            })
+        .compose(_ -> list(new ListDrains(false)));
+  }
+
+  /// What begins anew counts anew; what is only paused goes on counting.
+  public static Future<?> replay(SqlConnection tx, Saved saved, @Nullable OffsetDateTime at) {
+    return saved.state() == null
+        ? Database.run(tx, "DELETE FROM origin_drain WHERE origin_id = $1", saved.originId())
+        : Database.run(
+            tx,
+            "INSERT INTO origin_drain AS d (origin_id, state, towards, began)"
+                + " VALUES ($1, $2, $3, coalesce($4::timestamptz, now()))"
+                + " ON CONFLICT (origin_id) DO UPDATE SET state = $2, towards = $3,"
+                + " began = CASE WHEN d.state = 'done' THEN excluded.began ELSE d.began END,"
+                + " moved_segments = CASE WHEN d.state = 'done' AND $2 = 'running' THEN 0"
+                + " ELSE d.moved_segments END,"
+                + " moved_bytes = CASE WHEN d.state = 'done' AND $2 = 'running' THEN 0"
+                + " ELSE d.moved_bytes END",
+            saved.originId(),
+            saved.state(),
+            saved.towards(),
+            at);
+  }
+
+  /// The rows it opens are found open by whoever asks again.
+  public Future<MovesOpened> open(OpenMoves request) {
+    requireMax(request.max());
+    if (!CAUSES.contains(request.cause())) {
+      throw SqlIds.invalid("a move's cause is one of " + CAUSES.stream().sorted().toList());
+    }
+    var spots =
+        new UnnestParameters(
+            UnnestParameters.Type.TEXT, UnnestParameters.Type.TEXT, UnnestParameters.Type.BOOL);
+    request.spots().forEach(spot -> spots.add(spot.originId(), spot.domain(), spot.usable()));
+    var from = (Object) request.from().toArray(String[]::new);
+    var values = spots.values(from);
+    return open(request, values)
+        .compose(opened -> {
+          // Those that were passed over may have found a free domain since.
+          boolean again = opened == 0 && reached.remove(request.cause()) != null;
+          return again ? open(request, values) : Future.succeededFuture(opened);
+        })
+        .compose(opened ->
+            opened > 0
+                ? Future.succeededFuture(new MovesOpened(opened, 0))
+                : db.query(WAITING, values)
+                    .map(left -> new MovesOpened(0, left.iterator().next().getLong(0))));
+  }
+
+  /// Goes on behind the last segment that was opened, so that all that has left or waits to leave
+  /// is not passed again for each page.
+  private Future<Long> open(OpenMoves request, @Nullable Object[] values) {
+    var last = reached.get(request.cause());
+    var after =
+        last != null && last.from().equals(request.from()) ? last.writeId() : new UUID(0, 0);
+    return db.tx(tx ->
+            Database.run(
+                tx,
+                OPEN,
+                values[0],
+                values[1],
+                values[2],
+                values[3],
+                request.cause(),
+                request.max(),
+                request.copies(),
+                after))
+        .map(rows -> {
+          var row = rows.iterator().next();
+          var writeId = row.getUUID(1);
+          if (writeId != null) {
+            reached.put(request.cause(), new Reached(request.from(), writeId));
+          }
+          return row.getLong(0);
+        });
+  }
+
+  private static void requireMax(int max) {
+    if (max < 1 || max > OPENED_MAX) {
+      throw SqlIds.invalid("max must be 1 to " + OPENED_MAX);
+    }
+  }
+
+  /// Counts what left an origin, within the transaction that moved it.
+  public static Future<?> noteMoved(SqlConnection tx, long taskId, UUID writeId, List<UUID> old) {
+    return old.isEmpty()
+        ? Future.succeededFuture()
+        : Database.run(tx, MOVED, writeId, old.toArray(UUID[]::new), taskId);
+  }
+
+  public Future<Usages> usage(CountUsage request) {
+    return db.query(USAGE)
+        .map(rows -> {
+          var found = new ArrayList<OriginUsage>();
+          for (var row : rows) {
+            found.add(
+                new OriginUsage(
+                    row.getString(0), new Usage(number(row, 1), number(row, 2), number(row, 3))));
+          }
+          return new Usages(found);
+        });
+  }
+
+  private static long number(Row row, int column) {
+    var value = row.getLong(column);
+    return value == null ? 0 : value;
+  }
+}

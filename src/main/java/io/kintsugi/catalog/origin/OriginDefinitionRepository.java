@@ -1,0 +1,214 @@
+package io.kintsugi.catalog.origin;
+
+import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.federation.TreeRepository;
+import io.kintsugi.contract.catalog.CatalogRegistryContract;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DropOrigin;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDefinitions;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginDropped;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.Map;
+
+/// Origins as they were defined at run time. Credentials stand in a table of their own, which no
+/// journal and no snapshot copies: where a catalog is rebuilt, they must be given again.
+public final class OriginDefinitionRepository {
+  private static final String COLUMNS = "definition::text, version";
+
+  private static final String LIST =
+      "SELECT d.definition::text, d.version, s.wrapped FROM origin_definition d"
+          + " LEFT JOIN origin_secret s USING (origin_id) ORDER BY origin_id";
+
+  /// Forgets everything of an origin but that it was there.
+  private static final String FORGET =
+      "WITH a AS (DELETE FROM origin_definition WHERE origin_id = $1),"
+          + " b AS (DELETE FROM origin_secret WHERE origin_id = $1),"
+          + " c AS (DELETE FROM origin_drain WHERE origin_id = $1),"
+          + " d AS (DELETE FROM origin_absence WHERE origin_id = $1),"
+          + " e AS (DELETE FROM origin_brake WHERE origin_id = $1),"
+          + " f AS (DELETE FROM file_root WHERE origin_id = $1),"
+          + " g AS (DELETE FROM tree_file WHERE origin_id = $1),"
+          + " h AS (DELETE FROM forced_health WHERE origin_id = $1)"
+          + " UPDATE origin SET state = 'removed' WHERE origin_id = $1";
+
+  private final Database db;
+
+  public OriginDefinitionRepository(Database db) {
+    this.db = db;
+  }
+
+  public Future<CatalogRegistryContract.Definitions> list(ListDefinitions request) {
+    return db.query(LIST)
+        .map(rows -> {
+          var found = new ArrayList<DefinitionRow>();
+          for (var row : rows) {
+            found.add(new DefinitionRow(definition(row), row.getString("wrapped"), row.getLong(1)));
+          }
+          return new CatalogRegistryContract.Definitions(found);
+        });
+  }
+
+  private static OriginDefinition definition(Row row) {
+    return JsonCodec.decode(row.getString(0), OriginDefinition.class);
+  }
+
+  public Future<DefinitionRow> save(SaveDefinition request) {
+    var id = request.definition().id();
+    var json = JsonCodec.text(request.definition());
+    SqlIds.requireSound("definition", json);
+    return db.tx(tx ->
+        Database.run(tx, "SELECT state FROM origin WHERE origin_id = $1 FOR SHARE", id)
+            .compose(rows -> {
+              if (rows.size() > 0 && rows.iterator().next().getString(0).equals("removed")) {
+                throw SqlIds.conflict(
+                    "origin", "an origin " + id + " was removed; its id is never used again");
+              }
+              return replace(tx, id, json, request.replaces());
+            })
+            .compose(rows -> {
+              if (rows.size() == 0) {
+                return savedBefore(tx, request);
+              }
+              var saved = new DefinitionRow(request.definition(), null, version(rows));
+              var tick = new ChangeSequencer();
+              tick.change("origin-defined", saved);
+              return secrets(tx, request).compose(_ -> tick.take(tx)).map(_ -> saved);
+            }));
+  }
+
+  private static long version(RowSet<Row> rows) {
+    return rows.iterator().next().getLong(1);
+  }
+
+  private static Future<RowSet<Row>> replace(
+      SqlConnection tx, String id, String json, long replaces) {
+    return replaces == 0
+        ? Database.run(
+            tx,
+            "INSERT INTO origin_definition (origin_id, definition, version)"
+                + " VALUES ($1, $2::text::jsonb, 1) ON CONFLICT DO NOTHING RETURNING "
+                + COLUMNS,
+            id,
+            json)
+        : Database.run(
+            tx,
+            "UPDATE origin_definition SET definition = $2::text::jsonb, version = version + 1"
+                + " WHERE origin_id = $1 AND version = $3 RETURNING "
+                + COLUMNS,
+            id,
+            json,
+            replaces);
+  }
+
+  /// Saved again after a lost answer, it is answered the same.
+  private static Future<DefinitionRow> savedBefore(SqlConnection tx, SaveDefinition request) {
+    var id = request.definition().id();
+    return Database.run(
+            tx,
+            "SELECT "
+                + COLUMNS
+                + " FROM origin_definition WHERE origin_id = $1 AND version = $2"
+                + " AND definition = $3::text::jsonb",
+            id,
+            request.replaces() + 1,
+            JsonCodec.text(request.definition()))
+        .map(rows -> {
+          if (rows.size() == 0) {
+            throw SqlIds.conflict(
+                "origin",
+                request.replaces() == 0
+                    ? "there is an origin " + id + " already"
+                    : "origin " + id + " was changed by somebody else meanwhile");
+          }
+          return new DefinitionRow(request.definition(), null, version(rows));
+        });
+  }
+
+  private static Future<?> secrets(SqlConnection tx, SaveDefinition request) {
+    var id = request.definition().id();
+    var wrapped = request.wrappedSecrets();
+    return wrapped == null
+        ? Database.run(tx, "DELETE FROM origin_secret WHERE origin_id = $1", id)
+        : Database.run(
+            tx,
+            "INSERT INTO origin_secret (origin_id, wrapped) VALUES ($1, $2)"
+                + " ON CONFLICT (origin_id) DO UPDATE SET wrapped = $2",
+            id,
+            wrapped);
+  }
+
+  public static Future<?> replay(SqlConnection tx, DefinitionRow row) {
+    return Database.run(
+        tx,
+        "INSERT INTO origin_definition (origin_id, definition, version)"
+            + " VALUES ($1, $2::text::jsonb, $3)"
+            + " ON CONFLICT (origin_id) DO UPDATE SET definition = $2::text::jsonb, version = $3",
+        row.definition().id(),
+        JsonCodec.text(row.definition()),
+        row.version());
+  }
+
+  /// Asked again, it finds nothing more to do.
+  public Future<OriginDropped> drop(DropOrigin request) {
+    var id = request.originId();
+    return db.tx(tx ->
+        // One after the other: two that leave must not rely on one another.
+        Database.run(tx, "SELECT FROM origin ORDER BY origin_id FOR UPDATE")
+            .compose(_ -> requireNoTree(tx, request))
+            .compose(_ -> Database.run(tx, DrainRepository.LEFT, (Object) new String[] {id}))
+            .compose(rows -> {
+              long segments = rows.size() == 0 ? 0 : rows.iterator().next().getLong(1);
+              if (segments > 0 && !request.force()) {
+                throw new KintsugiException(
+                    FailureCode.CONFLICT,
+                    "%d segments still have a shard on origin %s".formatted(segments, id),
+                    Map.of(
+                        "what",
+                        "origin",
+                        "segments",
+                        Long.toString(segments),
+                        "hint",
+                        "drain it first, or say force=true if what lies there is lost"));
+              }
+              var gone = new OriginOutageRepository.ListedOrigin(id);
+              var tick = new ChangeSequencer();
+              tick.change("origin-dropped", gone);
+              return drop(tx, gone)
+                  .compose(_ -> tick.take(tx))
+                  .map(_ -> new OriginDropped(segments));
+            }));
+  }
+
+  private static Future<?> requireNoTree(SqlConnection tx, DropOrigin request) {
+    return TreeRepository.on(tx, request.originId())
+        .map(names -> {
+          if (!names.isEmpty() && !request.force()) {
+            throw new KintsugiException(
+                FailureCode.CONFLICT,
+                "federated buckets lie on origin %s: %s"
+                    .formatted(request.originId(), String.join(", ", names)),
+                Map.of(
+                    "what",
+                    "origin",
+                    "hint",
+                    "take it out of their sources first, or say force=true"));
+          }
+          return names;
+        });
+  }
+
+  public static Future<?> drop(SqlConnection tx, OriginOutageRepository.ListedOrigin gone) {
+    return Database.run(tx, FORGET, gone.originId());
+  }
+}

@@ -1,0 +1,228 @@
+package io.kintsugi.catalog.origin;
+
+import io.kintsugi.catalog.changelog.CatalogFence;
+import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.TransactionConflictException;
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
+import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
+import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
+import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/// The origins, and the cluster they belong to.
+public final class OriginRepository {
+  private static final Set<String> STATES = Set.of("new", "ready", "removed");
+  private static final String COLUMNS = "origin_id, kind, path, state, incarnation, created";
+
+  /// Live segments that could be read until now, and no more without this origin: by all their
+  /// shards, or by those alone that are neither known to be damaged nor declared lost. What is
+  /// merely away counts, for it may come back. While no other is away and nothing waits to be
+  /// mended there is none, and nobody counts.
+  private static final String LOST_WITH =
+      """
+      WITH shard AS (
+        SELECT l.write_id, l.shard_index, s.k, l.origin_id <> $1 AS other,
+               NOT EXISTS (SELECT FROM origin_absence a
+                            WHERE a.origin_id = l.origin_id AND a.origin_id <> $1 AND a.declared)
+           AND NOT EXISTS (SELECT FROM heal_task t JOIN heal_damage d USING (task_id)
+                            WHERE t.write_id = l.write_id AND t.state = 'open'
+                              AND d.shard_index = l.shard_index AND d.attempt_id = l.attempt_id
+                              AND d.evidence IN ('MISSING', 'CORRUPT', 'STALE')
+                              AND NOT d.manifest_only) AS sound
+          FROM location l JOIN segment s USING (write_id) JOIN origin o USING (origin_id)
+         WHERE s.live AND s.m > 0 AND (EXISTS (SELECT FROM origin_absence WHERE origin_id <> $1)
+                                       OR EXISTS (SELECT FROM heal_task WHERE state = 'open')) AND\
+      """
+          + " "
+          + OriginOutageRepository.VALID
+          + """
+            OFFSET 0
+          )
+          SELECT count(*) FROM (
+            SELECT FROM shard GROUP BY write_id, k
+            HAVING (count(DISTINCT shard_index) >= k
+                    AND count(DISTINCT shard_index) FILTER (WHERE other) < k)
+                OR (count(DISTINCT shard_index) FILTER (WHERE sound) >= k
+                    AND count(DISTINCT shard_index) FILTER (WHERE sound AND other) < k)) x
+          """;
+
+  private final Database db;
+  private final RuntimeEnvironment env;
+  private final CatalogFence guard;
+
+  public OriginRepository(Database db, RuntimeEnvironment env, CatalogFence guard) {
+    this.db = db;
+    this.env = env;
+    this.guard = guard;
+  }
+
+  /// Gives the database its cluster id, if nobody has.
+  public Future<Void> found() {
+    var hex = HexFormat.of();
+    var id = hex.toHexDigits(env.random().nextLong()) + hex.toHexDigits(env.random().nextLong());
+    return db.query("INSERT INTO cluster (cluster_id) VALUES ($1) ON CONFLICT DO NOTHING", id)
+        .mapEmpty();
+  }
+
+  public Future<Cluster> cluster(GetCluster request) {
+    return db.query("SELECT cluster_id, created, NOT written FROM cluster, clock")
+        .map(rows -> {
+          var row = rows.iterator().next();
+          return new Cluster(
+              row.getString(0),
+              row.getOffsetDateTime(1).toInstant(),
+              row.getBoolean(2),
+              guard.state().isFree() ? null : guard.state().code());
+        });
+  }
+
+  public Future<CatalogOriginContract.OriginRows> list(ListOriginRows request) {
+    return db.query(
+            "SELECT "
+                + COLUMNS
+                + ", reason FROM origin LEFT JOIN origin_brake USING (origin_id)"
+                + " ORDER BY origin_id")
+        .map(rows -> {
+          var origins = new ArrayList<OriginRow>();
+          rows.forEach(row -> origins.add(origin(row, row.getString("reason"))));
+          return new CatalogOriginContract.OriginRows(origins);
+        });
+  }
+
+  public Future<OriginRow> save(SaveOriginRow request) {
+    if (!STATES.contains(request.state())) {
+      throw SqlIds.invalid("an origin's state is new, ready or removed");
+    }
+    return db.tx(tx ->
+        Database.run(
+                tx,
+                "SELECT " + COLUMNS + " FROM origin WHERE origin_id = $1 FOR UPDATE",
+                request.originId())
+            .compose(rows -> {
+              var now = rows.size() == 0 ? null : origin(rows.iterator().next());
+              return switch (Step.of(now, request)) {
+                case DONE -> Future.succeededFuture(now);
+                case WRITE -> requireSpared(tx, now, request).compose(_ -> write(tx, request));
+                case REFUSE ->
+                    throw SqlIds.conflict(
+                        "origin", "origin " + request.originId() + " has changed meanwhile");
+              };
+            }));
+  }
+
+  /// Under a new incarnation all is lost that lay there. Where others are away, or not rebuilt yet,
+  /// that may be the last that objects can be read from: then it is no new disk that is missing.
+  private static Future<?> requireSpared(
+      SqlConnection tx, @Nullable OriginRow now, SaveOriginRow request) {
+    boolean replaced =
+        now != null
+            && now.state().equals("ready")
+            && !now.incarnation().equals(request.incarnation());
+    return replaced
+        ? Database.run(tx, LOST_WITH, request.originId())
+            .map(rows -> {
+              long segments = rows.iterator().next().getLong(0);
+              if (segments > 0) {
+                throw new KintsugiException(
+                    FailureCode.CONFLICT,
+                    "origin %s cannot be replaced: %d segments would be lost for good"
+                        .formatted(request.originId(), segments),
+                    Map.of(
+                        "what",
+                        "origin",
+                        "segments",
+                        Long.toString(segments),
+                        "hint",
+                        "mount the right disks; if this one is gone for ever, remove the origin with"
+                            + " force=true and add the new disk under another id"));
+              }
+              return null;
+            })
+        : Future.succeededFuture();
+  }
+
+  /// What saving a row comes to.
+  enum Step {
+    DONE,
+    WRITE,
+    REFUSE;
+
+    static Step of(@Nullable OriginRow now, SaveOriginRow request) {
+      if (now == null) {
+        return request.replaces() == null ? WRITE : REFUSE;
+      }
+      boolean sameIncarnation = now.incarnation().equals(request.incarnation());
+      if (sameIncarnation && now.state().equals(request.state())) {
+        return DONE;
+      }
+      boolean back = sameIncarnation && request.state().equals("new");
+      boolean removed = now.state().equals("removed");
+      return !removed && !back && now.incarnation().equals(request.replaces()) ? WRITE : REFUSE;
+    }
+  }
+
+  private static Future<OriginRow> write(SqlConnection tx, SaveOriginRow request) {
+    return Database.run(
+            tx,
+            "INSERT INTO origin (origin_id, kind, path, state, incarnation)"
+                + " VALUES ($1, $2, $3, $4, $5) ON CONFLICT (origin_id) DO UPDATE"
+                + " SET kind = $2, path = $3, state = $4, incarnation = $5"
+                + " WHERE origin.incarnation = $6 RETURNING "
+                + COLUMNS,
+            request.originId(),
+            request.kind(),
+            request.path(),
+            request.state(),
+            request.incarnation(),
+            request.replaces())
+        .compose((RowSet<Row> rows) -> {
+          if (rows.size() == 0) {
+            throw new TransactionConflictException();
+          }
+          var saved = origin(rows.iterator().next());
+          var tick = new ChangeSequencer();
+          tick.change("origin-saved", saved);
+          return release(tx, request).compose(_ -> tick.take(tx)).map(_ -> saved);
+        });
+  }
+
+  /// What was found on the disk that was there before says nothing of a new one.
+  private static Future<?> release(SqlConnection tx, SaveOriginRow request) {
+    return request.incarnation().equals(request.replaces())
+        ? Future.succeededFuture()
+        : Future.all(
+            Database.run(tx, "DELETE FROM origin_brake WHERE origin_id = $1", request.originId()),
+            Database.run(
+                tx, "DELETE FROM origin_verdict WHERE origin_id = $1", request.originId()));
+  }
+
+  private static OriginRow origin(Row row) {
+    return origin(row, null);
+  }
+
+  private static OriginRow origin(Row row, @Nullable String braked) {
+    return new OriginRow(
+        row.getString("origin_id"),
+        row.getString("kind"),
+        row.getString("path"),
+        row.getString("state"),
+        row.getString("incarnation"),
+        row.getOffsetDateTime("created").toInstant(),
+        braked);
+  }
+}

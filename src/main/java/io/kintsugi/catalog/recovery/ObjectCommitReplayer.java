@@ -1,0 +1,51 @@
+package io.kintsugi.catalog.recovery;
+
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.object.CommitTransaction;
+import io.kintsugi.catalog.object.SegmentCommitTimes;
+import io.kintsugi.catalog.object.SegmentRowMapper;
+import io.kintsugi.catalog.recovery.VersionReplayer.Newcomer;
+import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
+import io.kintsugi.core.JsonCodec;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.SqlConnection;
+import java.util.List;
+
+/// Commits of objects under distinct keys, done again together.
+final class ObjectCommitReplayer {
+  private final SqlConnection tx;
+  private final VersionReplayer versions = new VersionReplayer();
+  private final SegmentRowMapper segments = new SegmentRowMapper();
+  private final SegmentCommitTimes times = new SegmentCommitTimes();
+
+  ObjectCommitReplayer(SqlConnection tx, List<Change> changes) {
+    this.tx = tx;
+    changes.forEach(this::add);
+  }
+
+  private void add(Change change) {
+    var entry = JsonCodec.decode(change.bodyJson(), CommitTransaction.Entered.class);
+    versions.add(
+        change,
+        new Newcomer(
+            entry.bucket(),
+            entry.key(),
+            entry.versionId(),
+            entry.info(),
+            entry.segments().size(),
+            List.of(),
+            false,
+            entry.nullVersion(),
+            entry.died()));
+    segments.add(SqlIds.uuid(entry.versionId()), entry.segments());
+    times.add(entry.segments(), ChangeReplayer.at(change));
+  }
+
+  Future<Void> apply() {
+    return versions
+        .apply(tx)
+        .compose(_ -> segments.insert(tx))
+        .compose(_ -> times.set(tx))
+        .mapEmpty();
+  }
+}

@@ -1,0 +1,5 @@
+/// Describe this package.
+@NullMarked
+package io.kintsugi.catalog.recovery;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,252 @@
+package io.kintsugi.catalog.scan;
+
+import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.PriorityCodec;
+import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.UnnestParameters;
+import io.kintsugi.contract.catalog.CatalogScanContract.CreateScan;
+import io.kintsugi.contract.catalog.CatalogScanContract.FindScan;
+import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
+import io.kintsugi.contract.catalog.CatalogScanContract.Issues;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListIssues;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListScans;
+import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
+import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
+import io.kintsugi.contract.catalog.CatalogScanContract.ScanRows;
+import io.kintsugi.contract.model.IssueType;
+import io.kintsugi.core.KintsugiException;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/// Scans as they are kept: what was asked, how far it is, what was found.
+public final class ScanRepository {
+  private static final Set<String> ENDED = Set.of("Completed", "Cancelled", "Failed");
+  private static final Set<String> OPEN = Set.of("Started", "Scanning", "Paused");
+  private static final int PAGE_MAX = 1000;
+
+  private static final String COLUMNS =
+      "scan_id, definition, priority, status, state, created, ended, version";
+
+  /// What is new is counted by severity.
+  private static final String INSERT_ISSUES =
+      """
+      WITH added AS (
+        INSERT INTO scan_issue (scan_id, type, severity, bucket, object, version_id, write_id,
+                                description, detected)
+        SELECT $1, u.* FROM unnest($2::text[], $3::int[], $4::text[], $5::text[], $6::text[],
+                                   $7::text[], $8::text[], $9::timestamptz[]) AS u
+        ON CONFLICT DO NOTHING
+        RETURNING severity
+      )
+      UPDATE scan
+         SET issues = (SELECT array_agg(before + (SELECT count(*) FROM added WHERE severity = n - 1)
+                                        ORDER BY n)
+                         FROM unnest(issues) WITH ORDINALITY AS b(before, n))
+       WHERE scan_id = $1
+      """;
+
+  private final Database db;
+
+  public ScanRepository(Database db) {
+    this.db = db;
+  }
+
+  /// Not repeated when its outcome is unknown: it would be a second scan.
+  public Future<ScanRow> create(CreateScan request) {
+    SqlIds.requireText("definition", request.definitionJson());
+    return db.once(tx ->
+        Database.run(
+                tx,
+                "INSERT INTO scan (definition, priority) VALUES ($1, $2) RETURNING " + COLUMNS,
+                request.definitionJson(),
+                PriorityCodec.number(request.priority()))
+            .map(rows -> scan(rows.iterator().next())));
+  }
+
+  /// Saved again with the same words after a lost answer, it is answered the same.
+  public Future<ScanRow> save(SaveScan request) {
+    if (!ENDED.contains(request.status()) && !OPEN.contains(request.status())) {
+      throw SqlIds.invalid("unknown status " + request.status());
+    }
+    SqlIds.requireText("state", request.stateJson());
+    long id = number(request.scanId());
+    return db.tx(tx ->
+        Database.run(
+                tx,
+                "UPDATE scan SET status = $3, state = $4, version = version + 1,"
+                    + " ended = CASE WHEN $5 THEN coalesce(ended, now()) END"
+                    + " WHERE scan_id = $1 AND version = $2 RETURNING "
+                    + COLUMNS,
+                id,
+                request.version(),
+                request.status(),
+                request.stateJson(),
+                ENDED.contains(request.status()))
+            .compose(rows ->
+                rows.size() > 0
+                    ? addIssues(tx, id, request.newIssues()).map(_ -> scan(rows.iterator().next()))
+                    : savedBefore(tx, id, request)));
+  }
+
+  private static Future<ScanRow> savedBefore(SqlConnection tx, long id, SaveScan request) {
+    return Database.run(tx, "SELECT " + COLUMNS + " FROM scan WHERE scan_id = $1", id)
+        .map(rows -> {
+          var now = only(rows, request.scanId());
+          boolean same =
+              now.version() == request.version() + 1
+                  && now.status().equals(request.status())
+                  && request.stateJson().equals(now.stateJson());
+          if (!same) {
+            throw SqlIds.conflict(
+                "scan", request.scanId() + " does not have version " + request.version());
+          }
+          return now;
+        });
+  }
+
+  private static Future<Void> addIssues(SqlConnection tx, long id, List<Issue> issues) {
+    if (issues.isEmpty()) {
+      return Future.succeededFuture();
+    }
+    var grid =
+        new UnnestParameters(
+            UnnestParameters.Type.TEXT,
+            UnnestParameters.Type.INT,
+            UnnestParameters.Type.TEXT,
+            UnnestParameters.Type.TEXT,
+            UnnestParameters.Type.TEXT,
+            UnnestParameters.Type.TEXT,
+            UnnestParameters.Type.TEXT,
+            UnnestParameters.Type.TIME);
+    for (var issue : issues) {
+      SqlIds.requireText("description", issue.description());
+      grid.add(
+          issue.type().name(),
+          PriorityCodec.number(issue.severity()),
+          issue.bucket(),
+          issue.object(),
+          issue.versionId() == null ? "" : issue.versionId(),
+          issue.writeId() == null ? "" : issue.writeId(),
+          issue.description(),
+          issue.detected().atOffset(ZoneOffset.UTC));
+    }
+    return Database.run(tx, INSERT_ISSUES, grid.values(id)).mapEmpty();
+  }
+
+  public Future<ScanRow> find(FindScan request) {
+    return db.query("SELECT " + COLUMNS + " FROM scan WHERE scan_id = $1", number(request.scanId()))
+        .map(rows -> only(rows, request.scanId()));
+  }
+
+  public Future<ScanRows> list(ListScans request) {
+    requireMax(request.max());
+    var after = request.after() == null ? null : (Long) number(request.after());
+    var sql =
+        request.open()
+            ? " WHERE ended IS NULL AND ($1::bigint IS NULL OR scan_id > $1) ORDER BY scan_id"
+            : " WHERE ($1::bigint IS NULL OR scan_id < $1) ORDER BY scan_id DESC";
+    return db.query(
+            "SELECT " + COLUMNS + " FROM scan" + sql + " LIMIT $2", after, request.max() + 1L)
+        .map(rows -> {
+          var scans = new ArrayList<ScanRow>();
+          rows.forEach(row -> scans.add(scan(row)));
+          int size = Math.min(request.max(), scans.size());
+          boolean more = scans.size() > size && size > 0;
+          return new ScanRows(scans.subList(0, size), more ? scans.get(size - 1).scanId() : null);
+        });
+  }
+
+  public Future<Issues> issues(ListIssues request) {
+    requireMax(request.max());
+    long id = number(request.scanId());
+    var scan = db.query("SELECT issues FROM scan WHERE scan_id = $1", id);
+    var page =
+        db.query(
+            "SELECT * FROM scan_issue WHERE scan_id = $1 AND number > $2 ORDER BY number LIMIT $3",
+            id,
+            request.after(),
+            request.max() + 1L);
+    return Future.all(scan, page)
+        .map(_ -> {
+          if (scan.result().size() == 0) {
+            throw none(request.scanId());
+          }
+          var counts = scan.result().iterator().next().getArrayOfLongs("issues");
+          return issues(page.result(), List.of(counts), request.max());
+        });
+  }
+
+  private static Issues issues(RowSet<Row> page, List<Long> bySeverity, int max) {
+    var issues = new ArrayList<Issue>();
+    Long last = null;
+    for (var row : page) {
+      if (issues.size() == max) {
+        return new Issues(issues, last, bySeverity);
+      }
+      issues.add(issue(row));
+      last = row.getLong("number");
+    }
+    return new Issues(issues, null, bySeverity);
+  }
+
+  private static Issue issue(Row row) {
+    return new Issue(
+        IssueType.valueOf(row.getString("type")),
+        PriorityCodec.severity(row.getInteger("severity")),
+        row.getString("bucket"),
+        row.getString("object"),
+        orNull(row.getString("version_id")),
+        orNull(row.getString("write_id")),
+        row.getString("description"),
+        row.getOffsetDateTime("detected").toInstant());
+  }
+
+  private static @Nullable String orNull(String text) {
+    return text.isEmpty() ? null : text;
+  }
+
+  private static ScanRow scan(Row row) {
+    var ended = row.getOffsetDateTime("ended");
+    return new ScanRow(
+        "scan-" + row.getLong("scan_id"),
+        row.getString("definition"),
+        PriorityCodec.of(row.getInteger("priority")),
+        row.getString("status"),
+        row.getString("state"),
+        row.getOffsetDateTime("created").toInstant(),
+        ended == null ? null : ended.toInstant(),
+        row.getLong("version"));
+  }
+
+  private static ScanRow only(RowSet<Row> rows, String scanId) {
+    if (rows.size() == 0) {
+      throw none(scanId);
+    }
+    return scan(rows.iterator().next());
+  }
+
+  private static void requireMax(int max) {
+    if (max < 0 || max > PAGE_MAX) {
+      throw SqlIds.invalid("max must be 0 to " + PAGE_MAX);
+    }
+  }
+
+  private static long number(String scanId) {
+    var number = SqlIds.number("scan", scanId);
+    if (number == null) {
+      throw none(scanId);
+    }
+    return number;
+  }
+
+  private static KintsugiException none(String scanId) {
+    return SqlIds.notFound("scan", "no scan " + scanId);
+  }
+}

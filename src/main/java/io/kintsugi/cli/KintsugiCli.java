@@ -1,0 +1,153 @@
+package io.kintsugi.cli;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.BuildVersion;
+import io.kintsugi.cli.command.BucketsCommand;
+import io.kintsugi.cli.command.DurabilityCommand;
+import io.kintsugi.cli.command.GcCommand;
+import io.kintsugi.cli.command.HealCommand;
+import io.kintsugi.cli.command.LoggingCommand;
+import io.kintsugi.cli.command.OriginsCommand;
+import io.kintsugi.cli.command.PolicyCommand;
+import io.kintsugi.cli.command.RebuildCatalogCommand;
+import io.kintsugi.cli.command.ScanCommand;
+import io.kintsugi.cli.command.StatusCommand;
+import io.kintsugi.cli.command.TreesCommand;
+import io.kintsugi.cli.demo.DemoCommand;
+import io.kintsugi.cli.mount.MountCommand;
+import io.kintsugi.cli.mount.UnmountCommand;
+import java.io.FileDescriptor;
+import java.io.FileOutputStream;
+import java.io.PrintStream;
+import java.io.PrintWriter;
+import java.nio.charset.StandardCharsets;
+import java.util.concurrent.Callable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ScopeType;
+
+/// The command `kintsugi`. Exit codes: 0 done, 1 failed, 2 used wrongly, 3 data is lost.
+@Command(
+    name = "kintsugi",
+    sortOptions = false,
+    mixinStandardHelpOptions = true,
+    version = "kintsugi " + BuildVersion.TEXT,
+    synopsisSubcommandLabel = "COMMAND",
+    description = "Self-healing object storage: asks and steers a node.",
+    commandListHeading = "%nCommands:%n  dev       Starts a development node and stays.%n",
+    exitCodeListHeading = "%nExit codes:%n",
+    exitCodeList = {"0:done", "1:failed", "2:used wrongly", "3:data is lost"},
+    subcommands = {
+      StatusCommand.class,
+      ScanCommand.class,
+      HealCommand.class,
+      PolicyCommand.class,
+      BucketsCommand.class,
+      TreesCommand.class,
+      MountCommand.class,
+      UnmountCommand.class,
+      OriginsCommand.class,
+      GcCommand.class,
+      DurabilityCommand.class,
+      RebuildCatalogCommand.class,
+      LoggingCommand.class,
+      DemoCommand.class
+    })
+public final class KintsugiCli implements Callable<Integer> {
+  public static final int DONE = 0;
+  public static final int FAILED = 1;
+  static final int USAGE = 2;
+  public static final int LOST = 3;
+
+  private final PrintStream out;
+  private final PrintStream err;
+
+  @Option(
+      names = "--url",
+      scope = ScopeType.INHERIT,
+      paramLabel = "URL",
+      defaultValue = "${env:KINTSUGI_URL:-http://127.0.0.1:9000}",
+      description = "REST address of the node (KINTSUGI_URL), default http://127.0.0.1:9000.")
+  private String url = "";
+
+  @Option(
+      names = "--json",
+      scope = ScopeType.INHERIT,
+      description = "Prints the answer of the node as JSON.")
+  private boolean json;
+
+  @CommandLine.Spec private @org.jspecify.annotations.Nullable CommandSpec spec;
+
+  KintsugiCli(PrintStream out, PrintStream err) {
+    this.out = out;
+    this.err = err;
+  }
+
+  public static void main(String[] args) {
+    // Names of objects are UTF-8, whatever the locale says.
+    var out =
+        new PrintStream(new FileOutputStream(FileDescriptor.out), true, StandardCharsets.UTF_8);
+    var err =
+        new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8);
+    System.exit(run(out, err, args));
+  }
+
+  static int run(PrintStream out, PrintStream err, String... args) {
+    var line = new CommandLine(new KintsugiCli(out, err));
+    line.setOut(new PrintWriter(out, true, StandardCharsets.UTF_8));
+    line.setErr(new PrintWriter(err, true, StandardCharsets.UTF_8));
+    line.setCaseInsensitiveEnumValuesAllowed(true);
+    line.setExecutionExceptionHandler((failure, _, _) -> {
+      err.println("kintsugi: " + message(failure));
+      return failure instanceof CliException refused && refused.code().equals("USAGE")
+          ? USAGE
+          : FAILED;
+    });
+    return line.execute(args);
+  }
+
+  private static String message(Exception failure) {
+    return failure.getMessage() == null ? failure.toString() : failure.getMessage();
+  }
+
+  /// The root of the command that `spec` belongs to.
+  public static KintsugiCli of(CommandSpec spec) {
+    return (KintsugiCli) spec.root().userObject();
+  }
+
+  public PrintStream out() {
+    return out;
+  }
+
+  public PrintStream err() {
+    return err;
+  }
+
+  public boolean json() {
+    return json;
+  }
+
+  public AdminApiClient api() {
+    return new AdminApiClient(url);
+  }
+
+  /// Prints the answer as JSON where that is wanted, else as `people` see it.
+  public int answer(JsonNode data, Runnable people) {
+    if (json) {
+      out.println(AdminApiClient.pretty(data));
+    } else {
+      people.run();
+    }
+    return DONE;
+  }
+
+  @Override
+  public Integer call() {
+    if (spec != null) {
+      spec.commandLine().usage(out);
+    }
+    return DONE;
+  }
+}

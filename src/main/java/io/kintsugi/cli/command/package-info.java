@@ -1,0 +1,5 @@
+/// Describe this package.
+@NullMarked
+package io.kintsugi.cli.command;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,42 @@
+package io.kintsugi.cli.demo;
+
+import io.kintsugi.cli.CliException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.function.Function;
+
+/// The same work for many, a few at a time.
+final class ParallelRunner {
+  private static final int AT_ONCE = 8;
+
+  private ParallelRunner() {}
+
+  /// Results in the order of `items`; the first failure ends it.
+  static <T, R> List<R> map(List<T> items, Function<T, R> work) {
+    var threads = Executors.newFixedThreadPool(AT_ONCE, Thread.ofPlatform().daemon().factory());
+    try {
+      var pending = new ArrayList<Future<R>>();
+      for (var item : items) {
+        pending.add(threads.submit(() -> work.apply(item)));
+      }
+      var results = new ArrayList<R>();
+      for (var one : pending) {
+        results.add(one.get());
+      }
+      return results;
+    } catch (ExecutionException e) {
+      if (e.getCause() instanceof CliException failure) {
+        throw failure;
+      }
+      throw new CliException("AMISS", String.valueOf(e.getCause()), e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new CliException("INTERRUPTED", "interrupted", e);
+    } finally {
+      threads.shutdownNow();
+    }
+  }
+}

@@ -1,0 +1,5 @@
+/// Describe this package.
+@NullMarked
+package io.kintsugi.cli.demo;
+
+import org.jspecify.annotations.NullMarked;

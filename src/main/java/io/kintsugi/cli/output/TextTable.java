@@ -1,0 +1,48 @@
+package io.kintsugi.cli.output;
+
+import java.io.PrintStream;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+
+/// Rows under headings, columns as wide as they must be. What steers a terminal is not passed on to
+/// it: cells may hold names that anybody gave.
+public final class TextTable {
+  /// A longer cell moves what stands behind it, and no other row.
+  private static final int WIDEST = 80;
+
+  private final List<List<String>> rows = new ArrayList<>();
+
+  public TextTable(String... headings) {
+    rows.add(List.of(headings));
+  }
+
+  public TextTable row(String... cells) {
+    rows.add(Stream.of(cells).map(cell -> cell.replaceAll("\\p{Cntrl}", "\uFFFD")).toList());
+    return this;
+  }
+
+  public void print(PrintStream out, String indent) {
+    for (var row : rows) {
+      var line = new StringBuilder(indent);
+      for (int i = 0; i < row.size(); i++) {
+        var cell = row.get(i);
+        line.append(cell);
+        if (i < row.size() - 1) {
+          line.repeat(' ', Math.max(0, width(i) - cell.length()) + 2);
+        }
+      }
+      out.println(line.toString().stripTrailing());
+    }
+  }
+
+  private int width(int column) {
+    int width = 0;
+    for (var row : rows) {
+      if (column < row.size() && row.get(column).length() <= WIDEST) {
+        width = Math.max(width, row.get(column).length());
+      }
+    }
+    return width;
+  }
+}

@@ -1,0 +1,70 @@
+package io.kintsugi.cli.output;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.PrintStream;
+
+/// How a federated bucket was verified, as a person reads it.
+public final class TreeVerificationPrinter {
+  private TreeVerificationPrinter() {}
+
+  /// Whether it came to its end and read every file.
+  public static boolean isWhole(JsonNode care) {
+    var verification = care.path("verification");
+    return verification.path("status").asText().equals("completed")
+        && verification.path("unread").asLong() == 0;
+  }
+
+  public static String line(JsonNode verification) {
+    return "%s, %d files, %s, %d unread, %d rotten"
+        .formatted(
+            verification.path("status").asText(),
+            verification.path("files").asLong(),
+            UnitFormat.bytes(verification.path("bytes").asLong()),
+            verification.path("unread").asLong(),
+            verification.path("rotten").asLong());
+  }
+
+  public static void print(PrintStream out, JsonNode care) {
+    var verification = care.path("verification");
+    out.println(
+        verification.isObject()
+            ? line(verification) + ", since " + verification.path("started_at").asText()
+            : "never verified");
+    for (var source : verification.path("sources")) {
+      if (source.hasNonNull("error")) {
+        out.printf(
+            "  waits for %s: %s%n", source.path("origin").asText(), source.path("error").asText());
+      }
+      for (var one : source.path("unread_paths")) {
+        out.printf(
+            "  not read on %s: %s: %s%n",
+            source.path("origin").asText(), one.path("path").asText(), one.path("reason").asText());
+      }
+    }
+    if (care.hasNonNull("next")) {
+      out.println("next: " + care.path("next").asText());
+    }
+    if (!care.path("rotten").isEmpty()) {
+      var table = new TextTable("ROTTEN", "STATUS", "REASON");
+      for (var one : care.path("rotten")) {
+        table.row(
+            one.path("origin").asText() + ":" + one.path("path").asText(),
+            one.path("status").asText(),
+            one.path("reason").asText("-"));
+      }
+      table.print(out, "");
+    }
+    var pass = care.path("mirroring");
+    if (pass.isObject()) {
+      out.printf(
+          "mirroring %s: %d keys, %d copies made, %s sent for %s, %d left%s%n",
+          pass.path("status").asText(),
+          pass.path("keys").asLong(),
+          pass.path("copies_made").asLong(),
+          UnitFormat.bytes(pass.path("bytes_sent").asLong()),
+          UnitFormat.bytes(pass.path("bytes").asLong()),
+          pass.path("left").asLong(),
+          pass.hasNonNull("reason") ? " (" + pass.path("reason").asText() + ")" : "");
+    }
+  }
+}

@@ -1,4 +1,0 @@
-package io.kintsugi.contract;
-
-/// An answer that says only that it was done.
-public record Done() {}

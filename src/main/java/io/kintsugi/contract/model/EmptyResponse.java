@@ -1,0 +1,4 @@
+package io.kintsugi.contract.model;
+
+/// An answer that says only that it was done.
+public record EmptyResponse() {}

@@ -1,0 +1,5 @@
+/// Describe this package.
+@NullMarked
+package io.kintsugi.contract.model;
+
+import org.jspecify.annotations.NullMarked;

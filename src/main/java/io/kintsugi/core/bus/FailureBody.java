@@ -1,0 +1,42 @@
+package io.kintsugi.core.bus;
+
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// A [KintsugiException] as it crosses the bus.
+public record FailureBody(
+    @Nullable String code, @Nullable String message, @Nullable Map<String, String> details) {
+  private static final Logger LOG = LoggerFactory.getLogger(FailureBody.class);
+
+  public static FailureBody of(KintsugiException failure) {
+    return new FailureBody(failure.code().name(), failure.text(), failure.details());
+  }
+
+  /// What a peer said, whatever it was: a newer peer may know codes that this one does not.
+  public static KintsugiException parse(String json) {
+    try {
+      var body = JsonCodec.decode(json, FailureBody.class);
+      var details = body.details() == null ? Map.<String, String>of() : body.details();
+      var message = body.message() == null ? "failed without a word" : body.message();
+      return new KintsugiException(code(body.code()), message, details);
+    } catch (IllegalArgumentException e) {
+      LOG.warn("unreadable failure text={}", json, e);
+      return KintsugiException.of(
+          FailureCode.INTERNAL_ERROR, "failed in words that cannot be read");
+    }
+  }
+
+  private static FailureCode code(@Nullable String name) {
+    for (var code : FailureCode.values()) {
+      if (code.name().equals(name)) {
+        return code;
+      }
+    }
+    return FailureCode.INTERNAL_ERROR;
+  }
+}

@@ -1,0 +1,65 @@
+package io.kintsugi.core.bus;
+
+import io.kintsugi.core.JsonCodec;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.eventbus.MessageCodec;
+import org.jspecify.annotations.Nullable;
+
+/// A record on its way over the event bus: the very object within a JVM, JSON between nodes. The
+/// receiver says which type it expects, so no class name crosses the wire.
+public final class MessageEnvelope {
+  private final @Nullable Record record;
+  private final byte[] json;
+
+  private MessageEnvelope(@Nullable Record record, byte[] json) {
+    this.record = record;
+    this.json = json;
+  }
+
+  public static MessageEnvelope of(Record record) {
+    return new MessageEnvelope(record, new byte[0]);
+  }
+
+  public <T extends Record> T open(Class<T> type) {
+    return type.isInstance(record) ? type.cast(record) : JsonCodec.decode(bytes(), type);
+  }
+
+  private byte[] bytes() {
+    return record == null ? json : JsonCodec.encode(record);
+  }
+
+  /// Carries parcels. With `alwaysJson` even neighbours in one JVM get JSON, so that a test finds
+  /// what would not survive a wire.
+  public record Codec(boolean alwaysJson)
+      implements MessageCodec<MessageEnvelope, MessageEnvelope> {
+    static final String NAME = "kintsugi.parcel";
+
+    @Override
+    public void encodeToWire(Buffer wire, MessageEnvelope parcel) {
+      var bytes = parcel.bytes();
+      wire.appendInt(bytes.length).appendBytes(bytes);
+    }
+
+    @Override
+    public MessageEnvelope decodeFromWire(int position, Buffer wire) {
+      int length = wire.getInt(position);
+      int start = position + Integer.BYTES;
+      return new MessageEnvelope(null, wire.getBytes(start, start + length));
+    }
+
+    @Override
+    public MessageEnvelope transform(MessageEnvelope parcel) {
+      return alwaysJson ? new MessageEnvelope(null, parcel.bytes()) : parcel;
+    }
+
+    @Override
+    public String name() {
+      return NAME;
+    }
+
+    @Override
+    public byte systemCodecID() {
+      return -1;
+    }
+  }
+}

@@ -1,0 +1,186 @@
+package io.kintsugi.core.bus;
+
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.diagnostics.TraceContext;
+import io.kintsugi.core.stream.ByteStreamSink;
+import io.kintsugi.core.stream.StreamFrame;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.Vertx;
+import io.vertx.core.eventbus.DeliveryOptions;
+import io.vertx.core.eventbus.EventBus;
+import io.vertx.core.eventbus.Message;
+import io.vertx.core.eventbus.ReplyException;
+import io.vertx.core.tracing.TracingPolicy;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// The production [MessageBus], over the Vert.x event bus.
+public final class VertxMessageBus implements MessageBus {
+  private static final Logger LOG = LoggerFactory.getLogger(VertxMessageBus.class);
+
+  /// Set by every test: even neighbours then speak JSON.
+  private static final boolean ALWAYS_JSON = Boolean.getBoolean("kintsugi.bus.json");
+
+  /// As good as no limit for a question whose bytes are still on their way.
+  private static final long BODY_MILLIS_MAX = Duration.ofDays(7).toMillis();
+
+  /// When a body fails, its answerer usually says why; how long to wait for that.
+  private static final long REASON_MILLIS = 500;
+
+  private final Vertx vertx;
+  private final EventBus events;
+  private final List<Future<Void>> registrations = new ArrayList<>();
+
+  public VertxMessageBus(Vertx vertx) {
+    this.vertx = vertx;
+    events = vertx.eventBus();
+    installCodecs(events);
+  }
+
+  /// Makes [#registered] wait for one more thing.
+  public void awaitAlso(Future<Void> registration) {
+    registrations.add(registration);
+  }
+
+  public static void installCodecs(EventBus events) {
+    synchronized (events) {
+      try {
+        events.registerCodec(new MessageEnvelope.Codec(ALWAYS_JSON));
+        events.registerCodec(new StreamFrame.Codec());
+      } catch (IllegalStateException e) {
+        LOG.trace("codecs are there already", e);
+      }
+    }
+  }
+
+  @Override
+  public <E extends Record> void publish(Topic<E> topic, E event) {
+    events.publish(topic.address(), MessageEnvelope.of(event), options());
+  }
+
+  @Override
+  public <E extends Record> void subscribe(Topic<E> topic, Consumer<E> listener) {
+    var consumer =
+        events.<MessageEnvelope>consumer(
+            topic.address(),
+            message -> {
+              TraceContext.set(message.headers().get(TraceContext.HEADER));
+              listener.accept(message.body().open(topic.type()));
+            });
+    registrations.add(consumer.completion());
+  }
+
+  @Override
+  public <Q extends Record, A extends Record> Future<A> request(
+      RpcMethod<Q, A> call, Q request, long timeoutMillis) {
+    return events
+        .<MessageEnvelope>request(
+            call.address(), MessageEnvelope.of(request), options().setSendTimeout(timeoutMillis))
+        .map(message -> message.body().open(call.responseType()))
+        .recover(cause -> Future.failedFuture(failure(call, cause)));
+  }
+
+  @Override
+  public <Q extends Record, A extends Record> Future<A> requestWithBody(
+      ByteStreamSink body, RpcMethod<Q, A> call, Q request) {
+    Promise<A> response = Promise.promise();
+    request(call, request, BODY_MILLIS_MAX)
+        .onSuccess(response::tryComplete)
+        .onFailure(cause -> {
+          body.abort(KintsugiException.from(cause));
+          response.tryFail(cause);
+        });
+    body.done()
+        .onSuccess(_ ->
+            giveUpAfter(
+                response,
+                call.timeoutMillis(),
+                KintsugiException.of(FailureCode.TIMEOUT, "no answer from " + call.address())))
+        .onFailure(cause -> giveUpAfter(response, REASON_MILLIS, KintsugiException.from(cause)));
+    return response.future();
+  }
+
+  private <A> void giveUpAfter(Promise<A> response, long delayMillis, KintsugiException failure) {
+    long timer = vertx.setTimer(delayMillis, _ -> response.tryFail(failure));
+    response.future().onComplete(_ -> vertx.cancelTimer(timer));
+  }
+
+  @Override
+  public <Q extends Record, A extends Record> void handle(
+      RpcMethod<Q, A> call, Function<Q, Future<A>> answerer) {
+    var consumer =
+        events.<MessageEnvelope>consumer(call.address(), message -> reply(call, answerer, message));
+    registrations.add(consumer.completion());
+  }
+
+  /// Whatever happens there is an answer: an asker that waits in vain does not know what was done.
+  private static <Q extends Record, A extends Record> void reply(
+      RpcMethod<Q, A> call, Function<Q, Future<A>> answerer, Message<MessageEnvelope> message) {
+    TraceContext.set(message.headers().get(TraceContext.HEADER));
+    Future.succeededFuture(message.body())
+        .compose(body -> answerer.apply(body.open(call.requestType())))
+        .onSuccess(response -> say(call, message, response))
+        .onFailure(cause -> refuse(call, message, cause));
+  }
+
+  private static void say(RpcMethod<?, ?> call, Message<MessageEnvelope> message, Record response) {
+    try {
+      message.reply(MessageEnvelope.of(response), options());
+    } catch (RuntimeException e) {
+      refuse(call, message, e);
+    }
+  }
+
+  private static void refuse(
+      RpcMethod<?, ?> call, Message<MessageEnvelope> message, Throwable cause) {
+    var failure = KintsugiException.from(cause);
+    if (failure.is(FailureCode.INTERNAL_ERROR)) {
+      LOG.atError()
+          .setCause(cause)
+          .addKeyValue("code", failure.code())
+          .log("call={} failed", call.address());
+    }
+    message.fail(failure.code().status(), JsonCodec.text(FailureBody.of(failure)));
+  }
+
+  private static KintsugiException failure(RpcMethod<?, ?> call, Throwable cause) {
+    if (!(cause instanceof ReplyException reply)) {
+      return KintsugiException.from(cause);
+    }
+    return switch (reply.failureType()) {
+      case TIMEOUT ->
+          KintsugiException.of(FailureCode.TIMEOUT, "no answer in time from " + call.address());
+      case NO_HANDLERS ->
+          KintsugiException.of(FailureCode.UNAVAILABLE, "nobody answers " + call.address());
+      case RECIPIENT_FAILURE -> said(reply);
+      case ERROR -> KintsugiException.from(cause);
+    };
+  }
+
+  private static KintsugiException said(ReplyException reply) {
+    var message = reply.getMessage();
+    return FailureBody.parse(message == null ? "" : message);
+  }
+
+  @Override
+  public Future<Void> registered() {
+    return Future.all(registrations).mapEmpty();
+  }
+
+  private static DeliveryOptions options() {
+    var options =
+        new DeliveryOptions()
+            .setCodecName(MessageEnvelope.Codec.NAME)
+            .setTracingPolicy(TracingPolicy.IGNORE);
+    var trace = TraceContext.current();
+    return trace == null ? options : options.addHeader(TraceContext.HEADER, trace);
+  }
+}

@@ -1,0 +1,5 @@
+/// Describe this package.
+@NullMarked
+package io.kintsugi.core.bus;
+
+import org.jspecify.annotations.NullMarked;

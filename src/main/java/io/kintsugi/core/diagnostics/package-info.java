@@ -1,0 +1,5 @@
+/// Describe this package.
+@NullMarked
+package io.kintsugi.core.diagnostics;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,5 @@
+/// Describe this package.
+@NullMarked
+package io.kintsugi.core.stream;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,90 @@
+package io.kintsugi.driver.local;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+
+import java.net.URI;
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.HexFormat;
+
+/// Names of local files as text, and back. Old disks bear names that are no UTF-8, such as Latin-1,
+/// and for these Java has one sign alone: so each byte that means nothing is told as a character
+/// for private use, from U+EF80 on, by which the file is found again.
+final class LocalFileNameCodec {
+  private static final char MEANINGLESS = '\uFFFD';
+  private static final int FIRST = 0xEF80;
+  private static final int LAST = 0xEFFF;
+
+  private LocalFileNameCodec() {}
+
+  /// The last name of a path that a folder has told.
+  static String of(Path path) {
+    var text = String.valueOf(path.getFileName());
+    return text.indexOf(MEANINGLESS) < 0 ? text : text(bytes(path));
+  }
+
+  /// Only as a URI does a path tell its bytes.
+  private static byte[] bytes(Path path) {
+    var whole = path.toUri().getRawPath();
+    int end = whole.endsWith("/") ? whole.length() - 1 : whole.length();
+    var escaped = whole.substring(whole.lastIndexOf('/', end - 1) + 1, end);
+    var bytes = ByteBuffer.allocate(escaped.length());
+    for (int i = 0; i < escaped.length(); i++) {
+      if (escaped.charAt(i) == '%') {
+        bytes.put((byte) HexFormat.fromHexDigits(escaped, i + 1, i + 3));
+        i += 2;
+      } else {
+        bytes.put((byte) escaped.charAt(i));
+      }
+    }
+    return Arrays.copyOf(bytes.array(), bytes.position());
+  }
+
+  private static String text(byte[] name) {
+    var bytes = ByteBuffer.wrap(name);
+    var text = CharBuffer.allocate(name.length);
+    var decoder = UTF_8.newDecoder();
+    for (var met = decoder.decode(bytes, text, true);
+        met.isError();
+        met = decoder.decode(bytes, text, true)) {
+      for (int i = 0; i < met.length(); i++) {
+        text.put((char) (FIRST - 0x80 + (bytes.get() & 0xFF)));
+      }
+    }
+    return text.flip().toString();
+  }
+
+  /// What bears a name below a root.
+  static Path find(Path root, String name) {
+    var path = root.resolve(name);
+    if (name.chars().noneMatch(LocalFileNameCodec::isByte) || Files.exists(path, NOFOLLOW_LINKS)) {
+      return path;
+    }
+    var uri = new StringBuilder(root.toUri().toString());
+    if (uri.charAt(uri.length() - 1) != '/') {
+      uri.append('/');
+    }
+    var hex = HexFormat.of().withUpperCase();
+    name.codePoints()
+        .forEach(point -> {
+          if (point == '/') {
+            uri.append('/');
+          } else if (isByte(point)) {
+            uri.append('%').append(hex.toHexDigits((byte) (point - FIRST + 0x80)));
+          } else {
+            for (byte one : Character.toString(point).getBytes(UTF_8)) {
+              uri.append('%').append(hex.toHexDigits(one));
+            }
+          }
+        });
+    return Path.of(URI.create(uri.toString()));
+  }
+
+  private static boolean isByte(int point) {
+    return point >= FIRST && point <= LAST;
+  }
+}

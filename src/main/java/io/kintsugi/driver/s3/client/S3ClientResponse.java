@@ -1,0 +1,59 @@
+package io.kintsugi.driver.s3.client;
+
+import io.vertx.core.MultiMap;
+import io.vertx.core.buffer.Buffer;
+import java.time.DateTimeException;
+import java.time.Instant;
+import java.time.ZonedDateTime;
+import java.time.format.DateTimeFormatter;
+import org.jspecify.annotations.Nullable;
+
+/// What a server answered, whole.
+public record S3ClientResponse(int status, MultiMap headers, Buffer body) {
+  /// Whether it did what it was asked. Some long work is answered with success before it failed,
+  /// which only the document tells.
+  public boolean isDone() {
+    return status / 100 == 2 && !(isXml() && S3ResponseParser.isError(body));
+  }
+
+  private boolean isXml() {
+    var type = headers.get("content-type");
+    return type != null && type.contains("xml");
+  }
+
+  public boolean isMissing() {
+    return status == 404;
+  }
+
+  public String header(String name) {
+    var value = headers.get(name);
+    return value == null ? "" : value;
+  }
+
+  /// As the server writes it, with its quotes.
+  public String etag() {
+    return header("etag");
+  }
+
+  public long contentLength() {
+    try {
+      return Long.parseLong(header("content-length"));
+    } catch (NumberFormatException e) {
+      return -1;
+    }
+  }
+
+  public Instant modified() {
+    var date = date("last-modified");
+    return date == null ? Instant.EPOCH : date;
+  }
+
+  /// Null if it is not there, or is none.
+  @Nullable Instant date(String name) {
+    try {
+      return ZonedDateTime.parse(header(name), DateTimeFormatter.RFC_1123_DATE_TIME).toInstant();
+    } catch (DateTimeException e) {
+      return null;
+    }
+  }
+}

@@ -1,0 +1,5 @@
+/// Describe this package.
+@NullMarked
+package io.kintsugi.driver.s3.client;
+
+import org.jspecify.annotations.NullMarked;

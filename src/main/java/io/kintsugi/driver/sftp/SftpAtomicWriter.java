@@ -1,0 +1,57 @@
+package io.kintsugi.driver.sftp;
+
+import io.kintsugi.driver.DriverException;
+import io.kintsugi.driver.StorageDriver;
+import java.nio.ByteBuffer;
+import java.time.Instant;
+
+/// A file on an SSH server that is written beside its name, and then takes it.
+final class SftpAtomicWriter implements StorageDriver.Publishing {
+  private final SftpDriver driver;
+  private final String name;
+  private final String passing;
+  private final SftpFile.Writer writer;
+  private final StorageDriver.Writing file;
+  private boolean published;
+
+  SftpAtomicWriter(SftpDriver driver, String name, String passing, SftpFile.Writer writer) {
+    this.driver = driver;
+    this.name = name;
+    this.passing = passing;
+    this.writer = writer;
+    file = new SftpFile.Sequential(writer);
+  }
+
+  @Override
+  public void write(ByteBuffer bytes) throws DriverException {
+    file.write(bytes);
+  }
+
+  @Override
+  public void flush() throws DriverException {
+    file.flush();
+  }
+
+  @Override
+  public void date(Instant modified) throws DriverException {
+    writer.date(modified);
+  }
+
+  @Override
+  public void publish() throws DriverException {
+    file.flush();
+    driver.replace(passing, name);
+    published = true;
+  }
+
+  @Override
+  public void close() throws DriverException {
+    try {
+      file.close();
+    } finally {
+      if (!published) {
+        driver.remove(passing);
+      }
+    }
+  }
+}

@@ -1,0 +1,99 @@
+package io.kintsugi.driver.smb;
+
+import io.kintsugi.driver.DriverError;
+import io.kintsugi.driver.DriverException;
+import io.kintsugi.driver.StorageDriver;
+import io.kintsugi.driver.support.BlockingBackoff;
+import java.nio.ByteBuffer;
+import java.time.Instant;
+
+/// A file on an SMB server that is written beside its name, and then takes it.
+final class SmbAtomicWriter implements StorageDriver.Publishing {
+  private final SmbDriver driver;
+  private final String name;
+  private final String passing;
+  private final SmbFile file;
+  private final SmbFile.Writer writer;
+  private final StorageDriver.Writing writing;
+  private boolean published;
+
+  SmbAtomicWriter(SmbDriver driver, String name, String passing, SmbFile.Writer writer) {
+    this.driver = driver;
+    this.name = name;
+    this.passing = passing;
+    this.writer = writer;
+    file = writer.file();
+    writing = new SmbFile.Sequential(writer);
+  }
+
+  @Override
+  public void write(ByteBuffer bytes) throws DriverException {
+    writing.write(bytes);
+  }
+
+  @Override
+  public void flush() throws DriverException {
+    writing.flush();
+  }
+
+  @Override
+  public void date(Instant modified) throws DriverException {
+    writer.date(modified);
+  }
+
+  @Override
+  public void publish() throws DriverException {
+    flush();
+    replace(driver, file, name);
+    published = true;
+  }
+
+  /// Lets an open file take the name of another in one step.
+  static void replace(SmbDriver driver, SmbFile file, String name) throws DriverException {
+    var target = driver.path(name);
+    driver.requireDistinct(name);
+    var timeout = new BlockingBackoff(name, driver.timeout());
+    while (true) {
+      try {
+        file.perform(open -> {
+          open.rename(target, true);
+          return true;
+        });
+        return;
+      } catch (DriverException e) {
+        if (!(e.fault() instanceof DriverError.Denied)
+            && !(e.fault() instanceof DriverError.Exists)) {
+          throw e;
+        }
+        if (isDirectory(driver, name)) {
+          throw new DriverException(new DriverError.Exists(name), e);
+        }
+        if (!timeout.pause()) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  private static boolean isDirectory(SmbDriver driver, String name) throws DriverException {
+    try {
+      return driver.stat(name).kind() == StorageDriver.Kind.FOLDER;
+    } catch (DriverException e) {
+      if (e.fault() instanceof DriverError.NotFound) {
+        return false;
+      }
+      throw e;
+    }
+  }
+
+  @Override
+  public void close() throws DriverException {
+    try {
+      writing.close();
+    } finally {
+      if (!published) {
+        driver.remove(passing);
+      }
+    }
+  }
+}

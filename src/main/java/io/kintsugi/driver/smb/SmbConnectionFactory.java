@@ -1,0 +1,169 @@
+package io.kintsugi.driver.smb;
+
+import com.hierynomus.mserref.NtStatus;
+import com.hierynomus.mssmb2.SMB2Dialect;
+import com.hierynomus.mssmb2.SMBApiException;
+import com.hierynomus.smbj.SMBClient;
+import com.hierynomus.smbj.SmbConfig;
+import com.hierynomus.smbj.auth.AuthenticationContext;
+import com.hierynomus.smbj.share.DiskShare;
+import io.kintsugi.driver.DriverError;
+import io.kintsugi.driver.DriverException;
+import io.kintsugi.driver.support.Closeables;
+import io.kintsugi.driver.support.ConnectionPool;
+import io.kintsugi.driver.support.Deadline;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import javax.net.SocketFactory;
+import org.jspecify.annotations.Nullable;
+
+/// Makes connections to one share. What is signed or encrypted is what both sides agree on; version
+/// 3 of the protocol keeps others from talking them out of it.
+final class SmbConnectionFactory implements ConnectionPool.Maker<SmbConnection> {
+  private final SmbSettings settings;
+
+  SmbConnectionFactory(SmbSettings settings) {
+    this.settings = settings;
+  }
+
+  /// Each connection has a client of its own: the library shares one connection between all users
+  /// of a client.
+  private SMBClient client(ConnectingWithin sockets) {
+    return new SMBClient(
+        SmbConfig.builder()
+            .withDialects(SMB2Dialect.SMB_3_1_1, SMB2Dialect.SMB_3_0_2, SMB2Dialect.SMB_3_0)
+            .withMultiProtocolNegotiate(false)
+            .withDfsEnabled(false)
+            .withSigningEnabled(true)
+            .withEncryptData(settings.encrypt())
+            .withSecurityProvider(new SmbSecurityProvider())
+            .withNegotiatedBufferSize()
+            .withTimeout(settings.links().timeout().toMillis(), TimeUnit.MILLISECONDS)
+            .withSoTimeout(0)
+            .withSocketFactory(sockets)
+            .build());
+  }
+
+  @Override
+  public SmbConnection connect(Deadline deadline) throws DriverException {
+    var sockets = new ConnectingWithin(deadline.left(), settings.links().timeout());
+    var client = client(sockets);
+    try {
+      var connection = client.connect(settings.host(), settings.port());
+      var session =
+          connection.authenticate(
+              new AuthenticationContext(
+                  settings.user(),
+                  settings.password().reveal().toCharArray(),
+                  settings.domain() == null ? "" : settings.domain()));
+      if (session.isGuest() || session.isAnonymous()) {
+        throw new DriverException(
+            new DriverError.Misconfigured("", "the server takes the user for a guest"));
+      }
+      if (session.connectShare(settings.share()) instanceof DiskShare share) {
+        return new SmbConnection(sockets.made(), client, connection, share);
+      }
+      throw new DriverException(new DriverError.Misconfigured("", "the share is no folder"));
+    } catch (IOException | RuntimeException e) {
+      sockets.cut();
+      throw refused(e);
+    } catch (DriverException e) {
+      sockets.cut();
+      throw e;
+    }
+  }
+
+  /// Whoever is denied while he connects will be denied again.
+  private static DriverException refused(Exception cause) {
+    if (cause instanceof SMBApiException e && e.getStatus() == NtStatus.STATUS_NOT_SUPPORTED) {
+      return new DriverException(
+          new DriverError.Misconfigured("", "the server does not speak version 3 of SMB"), cause);
+    }
+    var fault = SmbErrorMapper.fault("", cause);
+    return new DriverException(
+        fault instanceof DriverError.Denied
+            ? new DriverError.Misconfigured("", "the server denies the share to the user")
+            : fault,
+        cause);
+  }
+
+  @Override
+  public boolean isUsable(SmbConnection connection) {
+    return connection.isUsable();
+  }
+
+  /// Sockets that do not wait longer than that for a server that does not answer at all.
+  private static final class ConnectingWithin extends SocketFactory {
+    private final Duration timeout;
+    private final Duration sending;
+    private @Nullable Socket made;
+
+    /// @param sending how long one writing may take
+    ConnectingWithin(Duration timeout, Duration sending) {
+      this.timeout = timeout;
+      this.sending = sending;
+    }
+
+    /// The one socket that was made.
+    Socket made() {
+      return Objects.requireNonNull(made);
+    }
+
+    /// The library closes it only where it expects a failure. Its thread ends with it.
+    void cut() {
+      if (made != null) {
+        Closeables.quietly(made);
+      }
+    }
+
+    @Override
+    public Socket createSocket(String host, int port) throws IOException {
+      return connect(new InetSocketAddress(host, port), null);
+    }
+
+    @Override
+    public Socket createSocket(String host, int port, InetAddress localHost, int localPort)
+        throws IOException {
+      return connect(
+          new InetSocketAddress(host, port), new InetSocketAddress(localHost, localPort));
+    }
+
+    @Override
+    public Socket createSocket(InetAddress host, int port) throws IOException {
+      return connect(new InetSocketAddress(host, port), null);
+    }
+
+    @Override
+    public Socket createSocket(
+        InetAddress address, int port, InetAddress localAddress, int localPort) throws IOException {
+      return connect(
+          new InetSocketAddress(address, port), new InetSocketAddress(localAddress, localPort));
+    }
+
+    private Socket connect(InetSocketAddress address, @Nullable InetSocketAddress local)
+        throws IOException {
+      if (address.isUnresolved()) {
+        throw new UnknownHostException(address.getHostString());
+      }
+      var socket = new WriteTimeoutSocket(sending);
+      try {
+        if (local != null) {
+          socket.bind(local);
+        }
+        socket.setTcpNoDelay(true);
+        socket.connect(address, Math.clamp(timeout.toMillis(), 1, Integer.MAX_VALUE));
+        made = socket;
+        return socket;
+      } catch (IOException e) {
+        socket.close();
+        throw e;
+      }
+    }
+  }
+}

@@ -1,0 +1,106 @@
+package io.kintsugi.driver.smb;
+
+import static com.hierynomus.mssmb2.SMB2CreateDisposition.FILE_OPEN;
+
+import com.hierynomus.msdtyp.AccessMask;
+import com.hierynomus.msfscc.FileAttributes;
+import com.hierynomus.msfscc.fileinformation.FileAllInformation;
+import com.hierynomus.msfscc.fileinformation.FileIdBothDirectoryInformation;
+import com.hierynomus.mssmb2.SMB2ShareAccess;
+import com.hierynomus.smbj.share.Directory;
+import com.hierynomus.smbj.share.DiskShare;
+import io.kintsugi.driver.DriverException;
+import io.kintsugi.driver.StorageDriver.Entry;
+import io.kintsugi.driver.StorageDriver.Kind;
+import io.kintsugi.driver.StorageDriver.Page;
+import io.kintsugi.driver.support.ListingPageBuilder;
+import java.util.EnumSet;
+import java.util.Set;
+import java.util.function.Consumer;
+
+/// What an SMB server tells of its names, by paths within the share.
+final class SmbDirectoryLister {
+  private static final long DIRECTORY = FileAttributes.FILE_ATTRIBUTE_DIRECTORY.getValue();
+  private static final long LINK = FileAttributes.FILE_ATTRIBUTE_REPARSE_POINT.getValue();
+
+  private SmbDirectoryLister() {}
+
+  static void createDirectory(DiskShare share, String path) {
+    if (!share.folderExists(path)) {
+      try {
+        share.mkdir(path);
+      } catch (RuntimeException e) {
+        if (!share.folderExists(path)) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  static Directory open(DiskShare share, String path, Set<AccessMask> access) {
+    return share.openDirectory(path, access, null, SMB2ShareAccess.ALL, FILE_OPEN, null);
+  }
+
+  /// @param name of the folder, below the root
+  static void each(
+      DiskShare share, String path, String name, Consumer<FileIdBothDirectoryInformation> taking)
+      throws DriverException {
+    var access = EnumSet.of(AccessMask.FILE_LIST_DIRECTORY, AccessMask.FILE_READ_ATTRIBUTES);
+    try (var directory = open(share, path, access)) {
+      SmbEntryLookup.requireListed(name, directory.getFileInformation());
+      for (var entry : directory) {
+        if (!entry.getFileName().equals(".") && !entry.getFileName().equals("..")) {
+          taking.accept(entry);
+        }
+      }
+    }
+  }
+
+  static Page page(DiskShare share, String path, String name, String after, int limit)
+      throws DriverException {
+    var listing =
+        new ListingPageBuilder<FileIdBothDirectoryInformation>(
+            after, limit, entry -> kind(entry.getFileAttributes()) == Kind.FOLDER);
+    each(share, path, name, entry -> listing.add(entry, entry.getFileName()));
+    return listing.page(SmbDirectoryLister::entry);
+  }
+
+  private static Entry entry(FileIdBothDirectoryInformation told) {
+    boolean sayable = SmbPaths.isSayable(told.getFileName());
+    var kind = sayable ? kind(told.getFileAttributes()) : Kind.UNTOLD;
+    return new Entry(
+        told.getFileName(),
+        kind,
+        kind == Kind.FILE ? told.getEndOfFile() : 0,
+        told.getLastWriteTime().toInstant(),
+        kind == Kind.FILE
+            ? tag(told.getFileId(), told.getChangeTime().getWindowsTimeStamp())
+            : null);
+  }
+
+  static Entry entry(String name, FileAllInformation told) {
+    var times = told.getBasicInformation();
+    var kind = kind(times.getFileAttributes());
+    return new Entry(
+        name,
+        kind,
+        kind == Kind.FILE ? told.getStandardInformation().getEndOfFile() : 0,
+        times.getLastWriteTime().toInstant(),
+        kind == Kind.FILE
+            ? tag(
+                told.getInternalInformation().getIndexNumber(),
+                times.getChangeTime().getWindowsTimeStamp())
+            : null);
+  }
+
+  private static Kind kind(long attributes) {
+    if ((attributes & LINK) != 0) {
+      return Kind.OTHER;
+    }
+    return (attributes & DIRECTORY) != 0 ? Kind.FOLDER : Kind.FILE;
+  }
+
+  private static String tag(long fileId, long changed) {
+    return Long.toHexString(fileId) + "-" + Long.toHexString(changed);
+  }
+}

@@ -1,0 +1,43 @@
+package io.kintsugi.driver.smb;
+
+import io.kintsugi.driver.support.Closeables;
+import java.io.FilterOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.Socket;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/// A socket that is closed if the other side takes nothing for too long. The operating system waits
+/// for ever, and the library meanwhile holds a lock that everybody needs who uses the connection,
+/// even to close it.
+final class WriteTimeoutSocket extends Socket {
+  private final Duration timeout;
+
+  WriteTimeoutSocket(Duration timeout) {
+    this.timeout = timeout;
+  }
+
+  @Override
+  public OutputStream getOutputStream() throws IOException {
+    return new FilterOutputStream(super.getOutputStream()) {
+      @Override
+      public void write(byte[] bytes, int offset, int length) throws IOException {
+        var sent = new CompletableFuture<@Nullable Void>();
+        var _ =
+            sent.orTimeout(timeout.toNanos(), TimeUnit.NANOSECONDS)
+                .exceptionally(_ -> {
+                  Closeables.quietly(WriteTimeoutSocket.this);
+                  return null;
+                });
+        try {
+          out.write(bytes, offset, length);
+        } finally {
+          sent.complete(null);
+        }
+      }
+    };
+  }
+}

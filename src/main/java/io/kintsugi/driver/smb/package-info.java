@@ -1,0 +1,5 @@
+/// Describe this package.
+@NullMarked
+package io.kintsugi.driver.smb;
+
+import org.jspecify.annotations.NullMarked;

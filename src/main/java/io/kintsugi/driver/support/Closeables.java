@@ -1,0 +1,21 @@
+package io.kintsugi.driver.support;
+
+import java.io.Closeable;
+import java.io.IOException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Closing what nobody needs any more.
+public final class Closeables {
+  private static final Logger LOG = LoggerFactory.getLogger(Closeables.class);
+
+  private Closeables() {}
+
+  public static void quietly(Closeable thing) {
+    try {
+      thing.close();
+    } catch (IOException | RuntimeException e) {
+      LOG.debug("not closed cleanly: {}", e.getClass().getSimpleName());
+    }
+  }
+}

@@ -1,0 +1,110 @@
+package io.kintsugi.driver.support;
+
+import io.kintsugi.driver.DriverException;
+import io.kintsugi.driver.StorageDriver.Entry;
+import io.kintsugi.driver.StorageDriver.Page;
+import io.kintsugi.driver.TempFileNames;
+import io.kintsugi.driver.Utf8NameOrder;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.PriorityQueue;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/// A page made from names that come in no order: keeps the first `limit` after a key and forgets
+/// the rest, so a folder of any size takes the memory of one page.
+///
+/// Whether a name is a folder's may cost a question to the place, so it is asked only where the
+/// order hangs on it.
+///
+/// @param <T> what stands for a name until the page is made
+public final class ListingPageBuilder<T> {
+  public interface Making<T> {
+    /// Null if it is gone meanwhile.
+    @Nullable Entry of(T item) throws DriverException;
+  }
+
+  private static final char SLASH = '/';
+
+  private final class Candidate implements Comparable<Candidate> {
+    private final @Nullable T item;
+    private final String name;
+    private @Nullable Boolean directory;
+
+    Candidate(@Nullable T item, String name, @Nullable Boolean directory) {
+      this.item = item;
+      this.name = name;
+      this.directory = directory;
+    }
+
+    boolean isDirectory() {
+      if (directory == null) {
+        directory = item != null && directories.test(item);
+      }
+      return directory;
+    }
+
+    String key() {
+      return isDirectory() ? name + SLASH : name;
+    }
+
+    @Override
+    public int compareTo(Candidate other) {
+      if (name.length() < other.name.length() && other.name.startsWith(name)) {
+        return isDirectory() ? Character.compare(SLASH, other.name.charAt(name.length())) : -1;
+      }
+      if (name.length() > other.name.length() && name.startsWith(other.name)) {
+        return -other.compareTo(this);
+      }
+      return name.equals(other.name)
+          ? Boolean.compare(isDirectory(), other.isDirectory())
+          : Utf8NameOrder.INSTANCE.compare(name, other.name);
+    }
+  }
+
+  private final Candidate after;
+  private final int limit;
+  private final Predicate<T> directories;
+
+  /// The last one first, to be the one that goes.
+  private final PriorityQueue<Candidate> kept = new PriorityQueue<>(Collections.reverseOrder());
+
+  private boolean more;
+
+  /// @param after the key that the first one comes after
+  public ListingPageBuilder(String after, int limit, Predicate<T> directories) {
+    if (limit < 1) {
+      throw new IllegalArgumentException("a page has room for one entry at least: " + limit);
+    }
+    boolean directory = after.endsWith("/");
+    var name = directory ? after.substring(0, after.length() - 1) : after;
+    this.after = new Candidate(null, name, directory);
+    this.limit = limit;
+    this.directories = directories;
+  }
+
+  public void add(T item, String name) {
+    var candidate = new Candidate(item, name, null);
+    if (TempFileNames.is(name) || candidate.compareTo(after) <= 0) {
+      return;
+    }
+    kept.add(candidate);
+    if (kept.size() > limit) {
+      kept.poll();
+      more = true;
+    }
+  }
+
+  public Page page(Making<T> making) throws DriverException {
+    var sorted = new ArrayList<>(kept);
+    Collections.sort(sorted);
+    var entries = new ArrayList<Entry>();
+    for (var candidate : sorted) {
+      var entry = candidate.item == null ? null : making.of(candidate.item);
+      if (entry != null) {
+        entries.add(entry);
+      }
+    }
+    return new Page(entries, more ? sorted.getLast().key() : null);
+  }
+}

@@ -1,0 +1,46 @@
+package io.kintsugi.driver.support;
+
+import io.kintsugi.driver.DriverError;
+import io.kintsugi.driver.DriverException;
+import java.io.Closeable;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+
+/// What a driver has open, so that all of it can be closed at once by another thread.
+public final class OpenFileRegistry {
+  private final Set<Closeable> open = ConcurrentHashMap.newKeySet();
+  private volatile boolean closed;
+
+  public <T extends Closeable> T add(String name, T file) throws DriverException {
+    open.add(file);
+    if (closed) {
+      close(name, file);
+      requireOpen(name);
+    }
+    return file;
+  }
+
+  public void requireOpen(String name) throws DriverException {
+    if (closed) {
+      throw new DriverException(new DriverError.Disconnected(name, "closed"));
+    }
+  }
+
+  public void close(String name, Closeable file) throws DriverException {
+    open.remove(file);
+    ErrnoMapper.perform(name, file::close);
+  }
+
+  /// Forgets what closed by itself.
+  public void remove(Closeable file) {
+    open.remove(file);
+  }
+
+  public void closeAll() {
+    closed = true;
+    var rest = List.copyOf(open);
+    open.clear();
+    rest.forEach(Closeables::quietly);
+  }
+}

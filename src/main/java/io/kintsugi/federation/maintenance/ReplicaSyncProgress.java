@@ -1,0 +1,58 @@
+package io.kintsugi.federation.maintenance;
+
+import io.kintsugi.contract.TreeContract.Tree;
+import io.kintsugi.contract.TreeMaintenanceContract.Mirroring;
+import java.time.Duration;
+import java.time.Instant;
+import org.jspecify.annotations.Nullable;
+
+/// One pass through a tree that makes its copies equal, as far as it is.
+final class ReplicaSyncProgress {
+  final Tree tree;
+  final Instant started;
+  @Nullable Instant ended;
+  long keys;
+  long brought;
+  long sizeBytes;
+  long sentBytes;
+  long movedBytes;
+  long left;
+  @Nullable String reason;
+
+  /// It did not come to its end.
+  boolean broken;
+
+  /// Another one is wanted behind it.
+  boolean again;
+
+  /// When the first of what was left is to be tried again; null: nothing was left.
+  private @Nullable Duration rest;
+
+  ReplicaSyncProgress(Tree tree, Instant started) {
+    this.tree = tree;
+    this.started = started;
+  }
+
+  Mirroring told() {
+    return new Mirroring(
+        started, ended, keys, brought, sizeBytes, sentBytes, movedBytes, left, reason);
+  }
+
+  /// A copy could not be made equal.
+  void failed(String why) {
+    left++;
+    reason = why;
+  }
+
+  void rests(Duration until) {
+    rest = rest == null || until.compareTo(rest) < 0 ? until : rest;
+  }
+
+  boolean isDue(Tree now, Instant at) {
+    var end = ended;
+    return end != null
+        && (again
+            || !now.equals(tree)
+            || !VerificationSchedule.nextPass(end, broken, rest).isAfter(at));
+  }
+}

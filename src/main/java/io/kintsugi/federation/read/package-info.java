@@ -1,0 +1,5 @@
+/// Describe this package.
+@NullMarked
+package io.kintsugi.federation.read;
+
+import org.jspecify.annotations.NullMarked;

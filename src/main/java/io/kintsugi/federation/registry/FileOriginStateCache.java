@@ -1,0 +1,116 @@
+package io.kintsugi.federation.registry;
+
+import io.kintsugi.common.OriginRank;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.federation.lookup.FileReplica;
+import io.vertx.core.Future;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// How the origins for plain files fare, as far as was heard.
+public final class FileOriginStateCache {
+  private static final Logger LOG = LoggerFactory.getLogger(FileOriginStateCache.class);
+  private static final Duration RELOAD = Duration.ofSeconds(2);
+
+  private final RuntimeEnvironment env;
+  private final Map<String, OriginState> states = new HashMap<>();
+  private Runnable onWell = () -> {};
+
+  public FileOriginStateCache(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  public Future<Void> start() {
+    env.bus().subscribe(OriginFileReadContract.FILE_ORIGIN_CHANGED, this::heard);
+    env.every(RELOAD, this::load);
+    return load();
+  }
+
+  /// Runs whenever one that could not be asked can be again.
+  public void onWell(Runnable task) {
+    onWell = task;
+  }
+
+  private void heard(OriginState state) {
+    boolean silent = silence(state.id()) != null;
+    states.put(state.id(), state);
+    if (silent && silence(state.id()) == null) {
+      onWell.run();
+    }
+  }
+
+  /// Those that can be asked now.
+  public List<String> answering() {
+    return states.keySet().stream().filter(id -> silence(id) == null).sorted().toList();
+  }
+
+  Future<Void> load() {
+    return env.bus()
+        .request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins())
+        .map(found -> {
+          var there = found.origins().stream().map(OriginState::id).toList();
+          states.keySet().retainAll(there);
+          found.origins().forEach(this::heard);
+          return (Void) null;
+        })
+        .recover(cause -> {
+          LOG.debug("origins not read again: {}", KintsugiException.from(cause).text());
+          return Future.succeededFuture();
+        });
+  }
+
+  public @Nullable OriginState state(String id) {
+    return states.get(id);
+  }
+
+  public boolean isRemote(String id) {
+    var state = states.get(id);
+    return state != null && !state.kind().equals("local");
+  }
+
+  /// Why there is no use in asking this one now; null: ask. One that is unhealthy but answers, as
+  /// after a time of coming and going, may be the only one that has a file.
+  public @Nullable String silence(String id) {
+    var state = states.get(id);
+    if (state == null) {
+      return "it is not registered for plain files";
+    }
+    if (!state.health().equals("unhealthy") || state.consecutiveFailures() == 0) {
+      return null;
+    }
+    return state.reason() == null ? "it is unhealthy" : state.reason();
+  }
+
+  /// From which copy to read first: healthy ones before degraded, these before the least bad; then
+  /// priority, then latency.
+  public Comparator<FileReplica> nearestFirst() {
+    return Comparator.<FileReplica, OriginRank>comparing(this::rank)
+        .thenComparingInt(FileReplica::order);
+  }
+
+  private OriginRank rank(FileReplica seen) {
+    int priority = seen.source().priority();
+    var state = states.get(seen.source().originId());
+    if (state == null) {
+      return new OriginRank(
+          OriginRank.Tier.UNHEALTHY, Integer.MAX_VALUE, priority, Double.MAX_VALUE);
+    }
+    var tier =
+        switch (state.health()) {
+          case "healthy" -> OriginRank.Tier.HEALTHY;
+          case "unhealthy" -> OriginRank.Tier.UNHEALTHY;
+          default -> OriginRank.Tier.DEGRADED;
+        };
+    return new OriginRank(tier, state.consecutiveFailures(), priority, state.latencyP50Millis());
+  }
+}

@@ -1,0 +1,50 @@
+package io.kintsugi.federation.write;
+
+import io.kintsugi.contract.MetricsContract;
+import io.kintsugi.core.RuntimeEnvironment;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+
+/// Counts what is written to trees and taken away, and tells of it about once a second.
+public final class TreeWriteMetrics {
+  private static final Duration PERIOD = Duration.ofSeconds(1);
+
+  private final RuntimeEnvironment env;
+  private Map<String, Long> counts = new HashMap<>();
+
+  public TreeWriteMetrics(RuntimeEnvironment env) {
+    this.env = env;
+    env.every(PERIOD, this::tell);
+  }
+
+  void wrote(long bytes) {
+    add("writes_total", 1);
+    add("written_bytes_total", bytes);
+  }
+
+  void failed() {
+    add("writes_failed_total", 1);
+  }
+
+  void deleted() {
+    add("deletes_total", 1);
+  }
+
+  /// A deed arrived later on an origin that was silent.
+  void caughtUp() {
+    add("places_caught_up_total", 1);
+  }
+
+  private void add(String name, long increment) {
+    counts.merge(name, increment, Long::sum);
+  }
+
+  private void tell() {
+    if (!counts.isEmpty()) {
+      var told = counts;
+      counts = new HashMap<>();
+      env.bus().publish(MetricsContract.USAGE, new MetricsContract.Usage("tree", told));
+    }
+  }
+}

@@ -1,0 +1,5 @@
+/// Describe this package.
+@NullMarked
+package io.kintsugi.heal.backfill;
+
+import org.jspecify.annotations.NullMarked;

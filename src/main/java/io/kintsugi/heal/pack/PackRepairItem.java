@@ -1,0 +1,60 @@
+package io.kintsugi.heal.pack;
+
+import static java.util.Objects.requireNonNull;
+
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.heal.repair.SegmentRepair;
+import io.kintsugi.heal.repair.ShardObservation;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/// One segment on its way through a batch.
+final class PackRepairItem {
+  final SegmentRepair repair;
+  final Segment segment;
+  final Set<Integer> lost;
+  final ShardLocation source;
+
+  /// The lost copies as they were found.
+  final Map<Integer, ShardObservation> found = new HashMap<>();
+
+  /// Where the new ones lie.
+  final List<ShardLocation> written = new ArrayList<>();
+
+  /// The new ones, until they are on their way.
+  Map<Integer, byte[]> built = Map.of();
+
+  PackRepairItem(SegmentRepair repair) {
+    this.repair = repair;
+    segment = repair.claim().task().segment();
+    lost = PackRepairPlan.lost(repair.claim());
+    source = PackRepairPlan.source(repair.claim());
+  }
+
+  /// Where the copy lies that is built from.
+  PackLocation place() {
+    return requireNonNull(source.packed());
+  }
+
+  long recordBytes() {
+    return place().sizeBytes();
+  }
+
+  List<ShardLocation> lostPlaces() {
+    return segment.locations().stream().filter(at -> lost.contains(at.index())).toList();
+  }
+
+  /// The attempt that a new copy is to replace.
+  String replacedBy(ShardLocation written) {
+    return lostPlaces().stream()
+        .filter(at -> at.index() == written.index())
+        .findFirst()
+        .orElseThrow()
+        .attemptId();
+  }
+}

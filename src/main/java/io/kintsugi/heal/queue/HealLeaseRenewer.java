@@ -1,0 +1,49 @@
+package io.kintsugi.heal.queue;
+
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.heal.queue.HealClaim.End;
+import io.kintsugi.heal.repair.SegmentRepair;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
+
+/// Keeps the claims of a healer alive, and breaks off the repairs whose claims were lost.
+public final class HealLeaseRenewer {
+  public static final long LEASE_MILLIS = 60_000;
+
+  /// A lease is renewed so many times in its life.
+  private static final int RENEWALS = 3;
+
+  /// What was claimed so lately needs no new lease: there is time for two more tries.
+  private static final Duration FRESH = Duration.ofMillis(LEASE_MILLIS / 6);
+
+  private HealLeaseRenewer() {}
+
+  /// @param claimed a view, which is read at each renewal
+  public static void keep(RuntimeEnvironment env, Collection<SegmentRepair> claimed) {
+    env.every(Duration.ofMillis(LEASE_MILLIS / RENEWALS), () -> renew(env, claimed));
+  }
+
+  private static void renew(RuntimeEnvironment env, Collection<SegmentRepair> claimed) {
+    for (var repair : List.copyOf(claimed)) {
+      if (repair.age().compareTo(FRESH) < 0) {
+        continue;
+      }
+      var task = repair.claim().task();
+      var request =
+          new RenewHeal(task.taskId(), task.attempt(), repair.claim().owner(), LEASE_MILLIS);
+      env.bus()
+          .request(CatalogHealContract.RENEW_HEAL, request)
+          .onFailure(cause -> {
+            var failure = KintsugiException.from(cause);
+            if (failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.NOT_FOUND)) {
+              repair.breakOff(End.of(End.LOST, failure.text()));
+            }
+          });
+    }
+  }
+}

@@ -1,0 +1,88 @@
+package io.kintsugi.heal.repair;
+
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ShardWritten;
+import io.kintsugi.contract.origin.OriginContract.WriteShard;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.stream.BlockBufferPool;
+import io.kintsugi.core.stream.ByteStreamSink;
+import io.kintsugi.core.stream.ZeroCopyBuffers;
+import io.kintsugi.format.ShardHeader;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.buffer.Buffer;
+import java.util.List;
+
+/// A shard that becomes a file of its own; given up, it has no footer.
+final class FileShardTarget extends ShardTarget {
+  private final ByteStreamSink sink;
+  private final Future<ShardWritten> response;
+  private boolean begun;
+
+  FileShardTarget(RepairContext bench, ShardLocation location, String name, ShardHeader header) {
+    super(bench.turns(), location, header);
+    var env = bench.env();
+    sink = env.streams().offer();
+    var request = new WriteShard(name, location.incarnation(), header.fileBytes(), sink.offer());
+    response =
+        env.bus()
+            .requestWithBody(sink, OriginContract.WRITE_SHARD.at(location.originId()), request);
+    response.onFailure(cause -> fail(KintsugiException.from(cause)));
+  }
+
+  @Override
+  Future<Void> send(List<byte[]> blocks) {
+    if (failure() != null) {
+      return Future.succeededFuture();
+    }
+    begin();
+    blocks.forEach(block -> write(BlockBufferPool.lend(block, 0, block.length)));
+    if (!sink.writeQueueFull()) {
+      return Future.succeededFuture();
+    }
+    var room = Promise.<Void>promise();
+    sink.drainHandler(_ -> room.tryComplete());
+    response.onComplete(_ -> room.tryComplete());
+    return room.future();
+  }
+
+  /// The head goes with what comes first, so that both are written together.
+  private void begin() {
+    if (!begun) {
+      begun = true;
+      write(ZeroCopyBuffers.of(header.encodeFileHead()));
+    }
+  }
+
+  private void write(Buffer bytes) {
+    sink.write(bytes).onFailure(cause -> fail(KintsugiException.from(cause)));
+  }
+
+  @Override
+  Future<Void> seal(byte[] footer) {
+    if (failure() != null) {
+      return Future.succeededFuture();
+    }
+    begin();
+    write(ZeroCopyBuffers.of(footer));
+    sink.end().onFailure(cause -> fail(KintsugiException.from(cause)));
+    return response
+        .compose(written ->
+            written.sizeBytes() == header.fileBytes()
+                ? Future.succeededFuture()
+                : Future.failedFuture(
+                    new IllegalStateException("written: " + written.sizeBytes() + " bytes")))
+        .<Void>mapEmpty()
+        .recover(cause -> {
+          fail(KintsugiException.from(cause));
+          return Future.succeededFuture();
+        });
+  }
+
+  @Override
+  void abandon(KintsugiException reason) {
+    fail(reason);
+    sink.abort(reason);
+  }
+}

@@ -1,0 +1,84 @@
+package io.kintsugi.heal.repair;
+
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.RecordsWritten;
+import io.kintsugi.contract.origin.OriginContract.ShardRecord;
+import io.kintsugi.contract.origin.OriginContract.WriteRecords;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.InlineBytes;
+import io.kintsugi.format.ShardHeader;
+import io.vertx.core.Future;
+import java.io.ByteArrayOutputStream;
+import java.util.List;
+
+/// A small shard, which goes out whole and shares a file with others; given up, it goes nowhere.
+final class PackShardTarget extends ShardTarget {
+  private final RuntimeEnvironment env;
+  private final String name;
+  private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+
+  PackShardTarget(RepairContext bench, ShardLocation location, String name, ShardHeader header) {
+    super(bench.turns(), location, header);
+    env = bench.env();
+    this.name = name;
+    bytes.writeBytes(header.encode());
+  }
+
+  @Override
+  Future<Void> send(List<byte[]> blocks) {
+    blocks.forEach(bytes::writeBytes);
+    return Future.succeededFuture();
+  }
+
+  @Override
+  Future<Void> seal(byte[] footer) {
+    if (failure() != null) {
+      return Future.succeededFuture();
+    }
+    bytes.writeBytes(footer);
+    var record = new ShardRecord(name, InlineBytes.of(bytes.toByteArray()));
+    return env.bus()
+        .request(
+            OriginContract.WRITE_RECORDS.at(location().originId()),
+            new WriteRecords(location().incarnation(), List.of(record)))
+        .<Void>map(response -> {
+          written(response);
+          return null;
+        })
+        .recover(cause -> {
+          fail(KintsugiException.from(cause));
+          return Future.succeededFuture();
+        });
+  }
+
+  private void written(RecordsWritten response) {
+    if (response.records().size() != 1) {
+      fail(KintsugiException.of(FailureCode.INTERNAL_ERROR, "the origin answered something else"));
+      return;
+    }
+    var record = response.records().getFirst();
+    if (record.failedCode() != null) {
+      fail(
+          KintsugiException.of(
+              FailureCode.UNAVAILABLE, record.failedCode() + ": " + record.failedText()));
+      return;
+    }
+    var to = location();
+    lies(
+        new ShardLocation(
+            to.index(),
+            to.attemptId(),
+            to.originId(),
+            to.incarnation(),
+            to.landed(),
+            record.packed()));
+  }
+
+  @Override
+  void abandon(KintsugiException reason) {
+    fail(reason);
+  }
+}

@@ -1,0 +1,31 @@
+package io.kintsugi.heal.repair;
+
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.format.KeyRing;
+import io.kintsugi.heal.backfill.OutageMonitor;
+import io.kintsugi.heal.backfill.RebalanceCoordinator;
+import io.kintsugi.heal.queue.HealCommitBatcher;
+import io.kintsugi.heal.queue.HealWriteSession;
+import io.kintsugi.heal.throttle.HealMemoryBudget;
+import io.kintsugi.heal.throttle.HealRateLimiter;
+
+/// What repairs share.
+///
+/// @param turns to move bytes to and from origins
+/// @param portions in which bytes are moved
+/// @param absences what is known of origins that are away
+public record RepairContext(
+    RuntimeEnvironment env,
+    HealWriteSession session,
+    KeyRing keys,
+    HealRateLimiter turns,
+    HealMemoryBudget portions,
+    OutageMonitor absences,
+    RebalanceCoordinator relocations,
+    HealCommitBatcher endings) {
+  /// For what cannot wait.
+  RepairContext atOnce() {
+    return new RepairContext(
+        env, session, keys, HealRateLimiter.AT_ONCE, portions, absences, relocations, endings);
+  }
+}

@@ -1,0 +1,216 @@
+package io.kintsugi.heal.repair;
+
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.core.stream.BufferLease;
+import io.kintsugi.format.ShardDigest;
+import io.kintsugi.format.ShardHeader;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.buffer.Buffer;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.IntSupplier;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// One pass over a segment: k shards in, all lost ones out, a few stripes in memory at a time.
+final class ShardReconstructor {
+  private static final Logger LOG = LoggerFactory.getLogger(ShardReconstructor.class);
+
+  private final RuntimeEnvironment env;
+  private final ShardHeader header;
+  private final Map<Integer, SourceShardReader> sources;
+  private final List<ShardTarget> targets;
+  private final byte[] footer;
+  private final List<String> shardSha256;
+  private final IntSupplier atOnce;
+  private final Promise<Outcome> promise = Promise.promise();
+  private int stripe;
+  private boolean ended;
+
+  /// How a pass ended.
+  ///
+  /// @param badSources that could not be read, or whose blocks are wrong
+  /// @param mismatched targets that did not come out as the manifest says, though every source
+  ///   block was sound
+  /// @param failedTargets that could not be written where they should go
+  /// @param written targets whose origin has flushed them
+  record Outcome(
+      Set<Integer> badSources,
+      Set<Integer> mismatched,
+      Set<Integer> failedTargets,
+      List<ShardTarget> written) {
+    Outcome {
+      badSources = Set.copyOf(badSources);
+      failedTargets = Set.copyOf(failedTargets);
+      mismatched = Set.copyOf(mismatched);
+      written = List.copyOf(written);
+    }
+  }
+
+  /// @param atOnce how many stripes to work on together now
+  ShardReconstructor(
+      RuntimeEnvironment env,
+      ShardHeader header,
+      Map<Integer, SourceShardReader> sources,
+      List<ShardTarget> targets,
+      byte[] footer,
+      List<String> shardSha256,
+      IntSupplier atOnce) {
+    this.env = env;
+    this.header = header;
+    this.sources = new TreeMap<>(sources);
+    this.targets = targets;
+    this.footer = footer;
+    this.shardSha256 = shardSha256;
+    this.atOnce = atOnce;
+  }
+
+  /// Does it. Never fails: whatever goes wrong is in the outcome.
+  Future<Outcome> run() {
+    nextStripes();
+    return promise.future();
+  }
+
+  /// Breaks off, and blames the sources that are being waited for.
+  void breakOff() {
+    var late = new HashSet<Integer>();
+    sources.forEach((index, bytes) -> {
+      if (bytes.isWaitedFor()) {
+        late.add(index);
+      }
+    });
+    giveUp(late);
+  }
+
+  private List<ShardTarget> living() {
+    return targets.stream().filter(target -> target.failure() == null).toList();
+  }
+
+  private void nextStripes() {
+    if (ended) {
+      return;
+    }
+    if (living().isEmpty()) {
+      giveUp(Set.of());
+      return;
+    }
+    if (stripe == header.blocks()) {
+      compare();
+      return;
+    }
+    int first = stripe;
+    stripe = Math.min(header.blocks(), first + atOnce.getAsInt());
+    var lengths = IntStream.range(first, stripe).mapToObj(header.striping()::blockBytes).toList();
+    var blocks = new HashMap<Integer, List<Buffer>>();
+    var failed = new HashSet<Integer>();
+    var reads = new ArrayList<Future<?>>();
+    sources.forEach((index, bytes) ->
+        reads.add(
+            bytes
+                .next(lengths)
+                .onSuccess(read -> blocks.put(index, read))
+                .onFailure(_ -> failed.add(index))));
+    Future.join(reads)
+        .onComplete(_ -> {
+          if (failed.isEmpty()) {
+            build(first, blocks);
+          } else {
+            giveBack(blocks);
+            giveUp(failed);
+          }
+        });
+  }
+
+  private void build(int first, Map<Integer, List<Buffer>> blocks) {
+    if (ended) {
+      giveBack(blocks);
+      return;
+    }
+    var digests = new HashMap<Integer, ShardDigest>();
+    living().forEach(target -> digests.put(target.index(), target.digest()));
+    env.compute(() -> StripeReconstructor.rebuild(header, first, blocks, digests))
+        .onComplete(_ -> giveBack(blocks))
+        .onSuccess(built -> {
+          if (!built.bad().isEmpty()) {
+            giveUp(Set.copyOf(built.bad()));
+            return;
+          }
+          give(built.blocks());
+        })
+        .onFailure(cause -> {
+          LOG.error("stripe={} could not be worked on", first, cause);
+          giveUp(Set.of());
+        });
+  }
+
+  private static void giveBack(Map<Integer, List<Buffer>> blocks) {
+    blocks.values().forEach(read -> read.forEach(BufferLease::giveBack));
+  }
+
+  private void give(Map<Integer, List<byte[]>> blocks) {
+    if (ended) {
+      return;
+    }
+    var room = new ArrayList<Future<Void>>();
+    for (var target : living()) {
+      var built = blocks.getOrDefault(target.index(), List.of());
+      room.add(target.give(built));
+    }
+    Future.all(room).onComplete(_ -> nextStripes());
+  }
+
+  /// The moment of truth: only what hashes to what the manifest says gets its footer.
+  private void compare() {
+    CrashPoint.HEAL_READ.pass();
+    sources.values().forEach(SourceShardReader::cancel);
+    var mismatched = new HashSet<Integer>();
+    var sealed = new ArrayList<Future<Void>>();
+    for (var target : living()) {
+      if (target.sum().equals(shardSha256.get(target.index()))) {
+        sealed.add(target.seal(footer));
+      } else {
+        mismatched.add(target.index());
+        target.abandon(
+            KintsugiException.of(
+                FailureCode.CORRUPT, "the rebuilt shard is not what the manifest says"));
+      }
+    }
+    Future.all(sealed)
+        .onComplete(_ -> {
+          var failed = new HashSet<>(failedTargets());
+          failed.removeAll(mismatched);
+          end(new Outcome(Set.of(), mismatched, failed, living()));
+        });
+  }
+
+  private void giveUp(Set<Integer> badSources) {
+    var reason = KintsugiException.of(FailureCode.CANCELLED, "the rebuild was broken off");
+    var failed = failedTargets();
+    sources.values().forEach(SourceShardReader::cancel);
+    targets.forEach(target -> target.abandon(reason));
+    end(new Outcome(badSources, Set.of(), failed, List.of()));
+  }
+
+  private Set<Integer> failedTargets() {
+    return targets.stream()
+        .filter(target -> target.failure() != null)
+        .map(ShardTarget::index)
+        .collect(Collectors.toSet());
+  }
+
+  private void end(Outcome outcome) {
+    ended = true;
+    promise.tryComplete(outcome);
+  }
+}

@@ -1,0 +1,5 @@
+/// Describe this package.
+@NullMarked
+package io.kintsugi.heal.throttle;
+
+import org.jspecify.annotations.NullMarked;

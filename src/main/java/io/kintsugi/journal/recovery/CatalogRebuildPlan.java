@@ -1,0 +1,52 @@
+package io.kintsugi.journal.recovery;
+
+import io.kintsugi.core.Pure;
+import io.kintsugi.journal.recovery.JournalCoverage.Span;
+import io.kintsugi.journal.recovery.JournalInventory.Piece;
+import io.kintsugi.journal.recovery.JournalInventory.Snapshot;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// What a rebuild reads, in order: perhaps a snapshot, then records of changes.
+@Pure
+record CatalogRebuildPlan(
+    @Nullable Snapshot snapshot, List<Piece> path, List<Span> gaps, long lastSeq) {
+  CatalogRebuildPlan {
+    path = List.copyOf(path);
+    gaps = List.copyOf(gaps);
+  }
+
+  /// From a catalog that ends with change `base`. Changes that follow it without a gap are replayed
+  /// onto it; else, and for an empty one, the newest whole snapshot is the ground.
+  static CatalogRebuildPlan choose(long base, JournalInventory found, String clusterId) {
+    var pieces = found.pieces(clusterId);
+    var forward = behind(null, base, pieces);
+    var snapshots = found.snapshots(clusterId);
+    if (snapshots.isEmpty() || snapshots.getLast().seq() <= base) {
+      return forward;
+    }
+    return base > 0 && forward.gaps().isEmpty() && forward.lastSeq() >= snapshots.getLast().seq()
+        ? forward
+        : behind(snapshots.getLast(), snapshots.getLast().seq(), pieces);
+  }
+
+  private static CatalogRebuildPlan behind(
+      @Nullable Snapshot snapshot, long base, List<Piece> pieces) {
+    var path = JournalCoverage.path(base + 1, pieces);
+    long last = path.isEmpty() ? base : path.getLast().lastSeq();
+    return new CatalogRebuildPlan(snapshot, path, JournalCoverage.gaps(base + 1, path), last);
+  }
+
+  boolean isNothing() {
+    return path.isEmpty() && snapshot == null;
+  }
+
+  List<Piece> snapshotPieces() {
+    return snapshot == null ? List.of() : snapshot.pieces();
+  }
+
+  /// 0 if there is none.
+  long snapshotSeq() {
+    return snapshot == null ? 0 : snapshot.seq();
+  }
+}

@@ -1,0 +1,57 @@
+package io.kintsugi.journal.recovery;
+
+import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
+import io.kintsugi.contract.origin.OriginJournalContract;
+import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.format.JournalRecord;
+import io.kintsugi.format.KeyRing;
+import io.kintsugi.journal.JournalBodyCodec;
+import io.kintsugi.journal.recovery.JournalInventory.Piece;
+import io.vertx.core.Future;
+import java.util.List;
+
+/// Reads one record again, and holds it to its seal again.
+final class JournalRecordReader {
+  private final RuntimeEnvironment env;
+  private final KeyRing keys;
+
+  JournalRecordReader(RuntimeEnvironment env, KeyRing keys) {
+    this.env = env;
+    this.keys = keys;
+  }
+
+  Future<List<Change>> changes(Piece piece) {
+    return entries(piece, Change.class);
+  }
+
+  Future<List<SnapshotRow>> rows(Piece piece) {
+    return entries(piece, SnapshotRow.class);
+  }
+
+  private <T extends Record> Future<List<T>> entries(Piece piece, Class<T> type) {
+    return env.bus()
+        .request(
+            OriginJournalContract.READ_JOURNAL.at(piece.originId()),
+            new ReadJournal(piece.file(), piece.offset(), piece.bytes()))
+        .compose(response -> {
+          var view = response.bytes().view();
+          var bytes = new byte[view.remaining()];
+          view.get(bytes);
+          return env.compute(() -> entries(piece, bytes, type));
+        });
+  }
+
+  private <T extends Record> List<T> entries(Piece piece, byte[] bytes, Class<T> type) {
+    if (JournalRecord.decode(bytes, 0, bytes.length, keys)
+        instanceof JournalRecord.Decoded.Ok(var record, _)) {
+      return JournalBodyCodec.entries(record.body(), type);
+    }
+    throw KintsugiException.of(
+        FailureCode.CORRUPT,
+        piece.originId() + " " + piece.file() + " at " + piece.offset() + " cannot be read again");
+  }
+}

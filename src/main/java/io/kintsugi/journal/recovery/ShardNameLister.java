@@ -1,0 +1,87 @@
+package io.kintsugi.journal.recovery;
+
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.Depth;
+import io.kintsugi.contract.origin.OriginContract.ShardFinding;
+import io.kintsugi.contract.origin.OriginContract.VerifyExtent;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.stream.ByteStreamSource;
+import io.kintsugi.core.stream.StreamTransport;
+import io.kintsugi.format.StoragePaths;
+import io.kintsugi.format.StoragePaths.ShardName;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.parsetools.RecordParser;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/// Every shard's name in one leaf of one origin, without reading a byte of them.
+final class ShardNameLister {
+  private static final String END_MARK = "\"end\":true";
+
+  /// A shard on an origin.
+  ///
+  /// @param sizeBytes of a file of its own, also where it lies in a pack
+  /// @param packed null: a file of its own
+  record Copy(
+      String originId,
+      String incarnation,
+      ShardName name,
+      long sizeBytes,
+      @Nullable PackLocation packed) {}
+
+  private final String originId;
+  private final String incarnation;
+  private final ByteStreamSource source;
+  private final List<Copy> copies = new ArrayList<>();
+  private final Promise<List<Copy>> promise = Promise.promise();
+
+  private ShardNameLister(RuntimeEnvironment env, String originId, String incarnation) {
+    this.originId = originId;
+    this.incarnation = incarnation;
+    source = env.streams().await(StreamTransport.SHARD_WINDOW_BYTES);
+  }
+
+  static Future<List<Copy>> of(
+      RuntimeEnvironment env, String originId, String incarnation, String leaf) {
+    return new ShardNameLister(env, originId, incarnation).run(env, leaf);
+  }
+
+  private Future<List<Copy>> run(RuntimeEnvironment env, String leaf) {
+    RecordParser.newDelimited("\n", source)
+        .exceptionHandler(promise::tryFail)
+        .endHandler(_ -> promise.tryComplete(copies))
+        .handler(this::take);
+    env.bus()
+        .request(
+            OriginContract.VERIFY_EXTENT.at(originId),
+            new VerifyExtent(leaf, incarnation, Depth.QUICK, 0, source.ticket()))
+        .onFailure(cause -> {
+          source.cancel(KintsugiException.from(cause));
+          promise.tryFail(cause);
+        });
+    return promise.future();
+  }
+
+  private void take(Buffer line) {
+    var text = line.toString(StandardCharsets.UTF_8);
+    if (text.isBlank() || text.contains(END_MARK)) {
+      return;
+    }
+    var finding = JsonCodec.decode(text, ShardFinding.class);
+    name(finding.name())
+        .ifPresent(
+            name -> copies.add(new Copy(originId, incarnation, name, finding.sizeBytes(), null)));
+  }
+
+  private static Optional<ShardName> name(String text) {
+    return text.indexOf('/') < 0 ? StoragePaths.parseFileName(text) : StoragePaths.parse(text);
+  }
+}

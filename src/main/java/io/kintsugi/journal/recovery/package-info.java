@@ -1,0 +1,5 @@
+/// Describe this package.
+@NullMarked
+package io.kintsugi.journal.recovery;
+
+import org.jspecify.annotations.NullMarked;

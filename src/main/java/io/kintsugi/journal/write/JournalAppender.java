@@ -1,0 +1,65 @@
+package io.kintsugi.journal.write;
+
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginJournalContract;
+import io.kintsugi.contract.origin.OriginJournalContract.AppendJournal;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.InlineBytes;
+import io.kintsugi.format.JournalFileName;
+import io.vertx.core.Future;
+import java.util.Objects;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/// One origin that the journal is being written to, one file after the other.
+public final class JournalAppender {
+  /// A file that has grown so far is not appended to any more.
+  private static final long FILE_BYTES = 16L * 1024 * 1024;
+
+  /// An origin that takes longer is left for another: those who wait do not wait for it.
+  private static final long TIMEOUT_MILLIS = 2_000;
+
+  private final RuntimeEnvironment env;
+  private final Supplier<JournalFileName> names;
+  private final String originId;
+  private final String incarnation;
+  private @Nullable JournalFileName file;
+  private long sizeBytes;
+
+  JournalAppender(RuntimeEnvironment env, OriginState origin, Supplier<JournalFileName> names) {
+    this.env = env;
+    originId = origin.id();
+    incarnation = Objects.requireNonNull(origin.incarnation(), "only an origin of ours is written");
+    this.names = names;
+  }
+
+  public String originId() {
+    return originId;
+  }
+
+  String incarnation() {
+    return incarnation;
+  }
+
+  /// Done when the record is flushed there. After a failure nothing more is to be appended.
+  Future<JournalAppender> append(InlineBytes record) {
+    var name = file == null ? names.get() : file;
+    long offset = sizeBytes;
+    long end = offset + record.sizeBytes();
+    boolean last = end >= FILE_BYTES;
+    file = last ? null : name;
+    sizeBytes = last ? 0 : end;
+    return env.bus()
+        .request(
+            OriginJournalContract.APPEND_JOURNAL.at(originId),
+            new AppendJournal(name.fileName(), incarnation, offset, record, last),
+            TIMEOUT_MILLIS)
+        .map(appended -> {
+          if (Boolean.TRUE.equals(appended.ended())) {
+            file = null;
+            sizeBytes = 0;
+          }
+          return this;
+        });
+  }
+}

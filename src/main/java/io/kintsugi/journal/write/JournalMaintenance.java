@@ -1,0 +1,163 @@
+package io.kintsugi.journal.write;
+
+import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ForgetChanges;
+import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginJournalContract;
+import io.kintsugi.contract.origin.OriginJournalContract.RemoveJournal;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.format.KeyRing;
+import io.kintsugi.journal.SequentialFutures;
+import io.kintsugi.journal.recovery.JournalCoverage;
+import io.kintsugi.journal.recovery.JournalInventory.Bearer;
+import io.kintsugi.journal.recovery.JournalInventoryLoader;
+import io.vertx.core.Future;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Keeps the journal in enough places and short: what an origin took with it is written to another,
+/// and now and then a snapshot makes what is older than the one before it dispensable.
+public final class JournalMaintenance {
+  private static final Logger LOG = LoggerFactory.getLogger(JournalMaintenance.class);
+
+  private final RuntimeEnvironment env;
+  private final KeyRing keys;
+  private final JournalReplicator scribe;
+  private final long snapshotBytes;
+  private long lastSnapshotBytes;
+
+  /// What counts as one of the places where changes lie.
+  private Set<OriginLife> counted = Set.of();
+
+  private boolean atWork;
+
+  /// Makes a snapshot whenever so many bytes of changes were written, and no fewer than the last
+  /// snapshot had.
+  public JournalMaintenance(
+      RuntimeEnvironment env, KeyRing keys, JournalReplicator scribe, long snapshotBytes) {
+    this.env = env;
+    this.keys = keys;
+    this.scribe = scribe;
+    this.snapshotBytes = snapshotBytes;
+  }
+
+  /// An origin until it is replaced.
+  private record OriginLife(String id, @Nullable String incarnation) {
+    static OriginLife of(OriginState origin) {
+      return new OriginLife(origin.id(), origin.incarnation());
+    }
+  }
+
+  /// Counts on those who bear a journal: what one of them took with it is written to another, also
+  /// if nothing was written there lately.
+  public void count(List<Bearer> bearers) {
+    counted =
+        bearers.stream()
+            .filter(bearer -> !bearer.files().isEmpty())
+            .map(bearer -> new OriginLife(bearer.origin().id(), bearer.markerIncarnation()))
+            .collect(Collectors.toSet());
+  }
+
+  /// Looks whether there is something to do, and does it.
+  public Future<Void> tend() {
+    if (atWork || scribe.isBusy()) {
+      return Future.succeededFuture();
+    }
+    atWork = true;
+    return env.bus()
+        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+        .compose(list -> tend(list.origins()))
+        .onComplete(_ -> atWork = false);
+  }
+
+  private Future<Void> tend(List<OriginState> origins) {
+    var usable =
+        origins.stream().filter(JournalReplicaTracker::isUsable).map(OriginLife::of).toList();
+    if (!usable.containsAll(counted)) {
+      scribe.noteThin();
+    }
+    boolean grown = scribe.writtenBytes() >= Math.max(snapshotBytes, lastSnapshotBytes);
+    // With too few origins to write to, nothing can be made better now.
+    return (grown || scribe.isThin())
+            && JournalReplicaTracker.usableDomains(origins) >= scribe.wanted()
+        ? tend(origins, grown)
+        : Future.succeededFuture();
+  }
+
+  private Future<Void> tend(List<OriginState> origins, boolean grown) {
+    var state = env.bus().request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState());
+    var survey = new JournalInventoryLoader(env, keys, false).run();
+    return Future.all(state, survey)
+        .compose(_ -> {
+          var catalog = state.result();
+          var all = survey.result().of(catalog.clusterId());
+          var bearers =
+              all.stream().filter(b -> JournalReplicaTracker.isUsable(b.origin())).toList();
+          count(bearers);
+          thicken(catalog, bearers);
+          long kept = JournalCoverage.snapshot(bearers, scribe.wanted());
+          boolean bare = catalog.firstKept() - 1 > kept;
+          // What was left of earlier attempts goes first: they may have failed for want of room.
+          return grown || bare
+              ? prune(all, 0).compose(_ -> snapshot(catalog, origins, kept))
+              : Future.succeededFuture();
+        });
+  }
+
+  private void thicken(JournalState catalog, List<Bearer> bearers) {
+    long reached = JournalCoverage.reached(catalog.firstKept() - 1, bearers, scribe.wanted());
+    if (!scribe.isBusy()) {
+      if (reached < scribe.reachedSeq()) {
+        LOG.info("journal written again from={} to={}", reached + 1, scribe.reachedSeq());
+      }
+      scribe.repeat(reached);
+    }
+  }
+
+  /// The older snapshot is kept with all that follows it, should the new one turn out unreadable.
+  private Future<Void> snapshot(JournalState catalog, List<OriginState> origins, long kept) {
+    var chosen =
+        JournalReplicaTracker.choose(origins, List.of(), Set.of(), Set.of(), scribe.wanted());
+    return new SnapshotWriter(
+            env, keys.current(), catalog.clusterId(), scribe.newFile(true), chosen)
+        .run()
+        .compose(written -> {
+          lastSnapshotBytes = written.sizeBytes();
+          scribe.noteSnapshot();
+          return env.bus()
+              .request(CatalogJournalContract.FORGET_CHANGES, new ForgetChanges(kept))
+              .compose(_ -> new JournalInventoryLoader(env, keys, false).run())
+              .compose(found -> prune(found.of(catalog.clusterId()), kept));
+        });
+  }
+
+  private Future<Void> prune(List<Bearer> bearers, long kept) {
+    return SequentialFutures.each(
+        bearers,
+        bearer -> {
+          var names = JournalCoverage.dispensable(bearer, kept, bearers);
+          var incarnation = bearer.markerIncarnation();
+          return names.isEmpty() || incarnation == null
+              ? Future.succeededFuture()
+              : env.bus()
+                  .request(
+                      OriginJournalContract.REMOVE_JOURNAL.at(bearer.origin().id()),
+                      new RemoveJournal(incarnation, names, "none is needed behind change " + kept))
+                  .onFailure(cause ->
+                      LOG.warn(
+                          "origin={} old journal files stay: {}",
+                          bearer.origin().id(),
+                          KintsugiException.from(cause).text()))
+                  .otherwiseEmpty();
+        });
+  }
+}

@@ -1,0 +1,82 @@
+package io.kintsugi.metrics;
+
+import io.kintsugi.contract.MetricsContract.MetricValue;
+import io.kintsugi.contract.MetricsContract.MetricValues;
+import io.kintsugi.contract.MetricsContract.QueryMetrics;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.Pure;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+
+/// What a question for figures is answered with.
+@Pure
+final class MetricsResponseBuilder {
+  private MetricsResponseBuilder() {}
+
+  static MetricValues to(QueryMetrics query, double[] now, MetricsHistory history, Instant end) {
+    long keptMillis = MetricsHistory.KEPT.toMillis();
+    if (query.periodMillis() < 1 || query.periodMillis() > keptMillis) {
+      throw invalid("period", "must be from 1ms to 24h, as long as figures are kept");
+    }
+    var start = end.minus(Duration.ofMillis(query.periodMillis()));
+    var values = new ArrayList<MetricValue>();
+    for (var figure : wanted(query.metrics())) {
+      double latest = now[figure.slot()];
+      if (Double.isNaN(latest)) {
+        continue;
+      }
+      double value =
+          switch (figure.kind()) {
+            case GAUGE ->
+                figure == MetricDefinition.HEAL_SUCCESS_RATE
+                    ? successes(now, history, start)
+                    : latest;
+            case COUNTER -> history.increase(figure, start, latest);
+          };
+      values.add(new MetricValue(figure.metric(), value, figure.unit(), figure.labels()));
+    }
+    return new MetricValues(start, end, values);
+  }
+
+  /// Of the attempts in the period: what went well for a year hides what fails since yesterday.
+  private static double successes(double[] now, MetricsHistory history, Instant start) {
+    double healed =
+        history.increase(
+            MetricDefinition.HEALS_COMPLETED, start, now[MetricDefinition.HEALS_COMPLETED.slot()]);
+    double failed =
+        history.increase(
+            MetricDefinition.HEALS_FAILED, start, now[MetricDefinition.HEALS_FAILED.slot()]);
+    return healed + failed == 0 ? 1 : healed / (healed + failed);
+  }
+
+  private static Iterable<MetricDefinition> wanted(List<String> names) {
+    if (names.isEmpty()) {
+      return Arrays.asList(MetricDefinition.values());
+    }
+    var wanted = new LinkedHashSet<MetricDefinition>();
+    var unknown = new ArrayList<String>();
+    for (var name : names) {
+      MetricDefinition.named(name).ifPresentOrElse(wanted::addAll, () -> unknown.add(name));
+    }
+    if (unknown.isEmpty()) {
+      return wanted;
+    }
+    throw invalid(
+        "metrics",
+        "has no "
+            + String.join(", ", unknown)
+            + "; known are "
+            + String.join(", ", MetricDefinition.names()));
+  }
+
+  private static KintsugiException invalid(String field, String message) {
+    return new KintsugiException(
+        FailureCode.VALIDATION_ERROR, field + " " + message, Map.of(field, message));
+  }
+}

@@ -1,0 +1,73 @@
+package io.kintsugi.object.support;
+
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.vertx.core.Future;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// The origins as they were last heard of: a hint for choosing well, never a reason to believe
+/// bytes or to call them damaged.
+public final class OriginStateCache {
+  private static final Logger LOG = LoggerFactory.getLogger(OriginStateCache.class);
+  private static final long FRESH_NANOS = 10_000_000_000L;
+  private static final long LIST_TIMEOUT_MILLIS = 5_000;
+
+  private final RuntimeEnvironment env;
+  private final Map<String, OriginState> states = new HashMap<>();
+  private boolean listed;
+  private long askedNanos;
+
+  public OriginStateCache(RuntimeEnvironment env) {
+    this.env = env;
+    env.bus().subscribe(OriginContract.ORIGIN_CHANGED, state -> states.put(state.id(), state));
+  }
+
+  /// Done when something is known, or cannot be known now.
+  public Future<Void> ready() {
+    if (!listed) {
+      return refresh();
+    }
+    if (env.nanos() - askedNanos > FRESH_NANOS) {
+      refresh();
+    }
+    return Future.succeededFuture();
+  }
+
+  private Future<Void> refresh() {
+    askedNanos = env.nanos();
+    return env.bus()
+        .request(OriginContract.LIST_ORIGINS, new ListOrigins(), LIST_TIMEOUT_MILLIS)
+        .onSuccess(response -> {
+          listed = true;
+          states.clear();
+          response.origins().forEach(state -> states.put(state.id(), state));
+        })
+        .onFailure(cause -> LOG.debug("origins are not listed now: {}", cause.getMessage()))
+        .otherwiseEmpty()
+        .mapEmpty();
+  }
+
+  public Set<String> ids() {
+    return Set.copyOf(states.keySet());
+  }
+
+  public @Nullable OriginState find(String originId) {
+    return states.get(originId);
+  }
+
+  /// Whether the row names what the origin held before it was replaced.
+  public boolean isGone(ShardLocation location) {
+    var state = states.get(location.originId());
+    return state != null
+        && state.incarnation() != null
+        && !state.incarnation().equals(location.incarnation());
+  }
+}

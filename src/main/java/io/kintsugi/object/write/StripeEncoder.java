@@ -1,0 +1,77 @@
+package io.kintsugi.object.write;
+
+import io.kintsugi.core.stream.ZeroCopyBuffers;
+import io.kintsugi.erasure.ReedSolomonCodec;
+import io.kintsugi.format.ClusterKey;
+import io.kintsugi.format.PartialManifest;
+import io.kintsugi.format.ShardBlock;
+import io.kintsugi.format.ShardDigest;
+import io.kintsugi.format.ShardFooter;
+import io.kintsugi.format.ShardHeader;
+import io.kintsugi.format.StripeLayout;
+import io.vertx.core.buffer.Buffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+
+/// Turns the stripes of one segment into finished blocks, and sums them up. Runs on any thread, one
+/// stripe at a time, in order.
+final class StripeEncoder {
+  /// So much of each cell is coded, and summed while it is still in the cache of its core.
+  private static final int TILE_BYTES = 16 * 1024;
+
+  private final PartialManifest draft;
+  private final ReedSolomonCodec codec;
+  private final List<ShardHeader> headers = new ArrayList<>();
+  private final List<ShardDigest> digests = new ArrayList<>();
+
+  /// The end of every shard, and the sums that the catalog keeps.
+  record Sealed(Buffer footer, String footerSha256, List<String> shardSha256) {}
+
+  StripeEncoder(PartialManifest draft) {
+    this.draft = draft;
+    var geometry = draft.geometry();
+    codec = ReedSolomonCodec.of(geometry.k(), geometry.m());
+    var first = draft.header(0);
+    for (int index = 0; index < geometry.n(); index++) {
+      var header = first.withIndex(index);
+      headers.add(header);
+      digests.add(new ShardDigest(header));
+    }
+  }
+
+  ShardHeader header(int index) {
+    return headers.get(index);
+  }
+
+  /// Fills the parity cells and all heads.
+  StripeBuffer encode(StripeBuffer stripe) {
+    var blocks = stripe.blocks();
+    var sums = new CRC32C[blocks.length];
+    Arrays.setAll(sums, index -> ShardBlock.begin(blocks[index], header(index), stripe.number()));
+    int end = StripeLayout.HEAD_BYTES + stripe.cellBytes();
+    for (int from = StripeLayout.HEAD_BYTES; from < end; from += TILE_BYTES) {
+      int length = Math.min(TILE_BYTES, end - from);
+      if (codec.m() > 0) {
+        codec.encode(blocks, from, length);
+      }
+      for (int index = 0; index < blocks.length; index++) {
+        sums[index].update(blocks[index], from, length);
+      }
+    }
+    for (int index = 0; index < blocks.length; index++) {
+      ShardBlock.seal(blocks[index], sums[index]);
+      digests.get(index).update(blocks[index], 0, blocks[index].length);
+    }
+    return stripe;
+  }
+
+  /// Ends the sums; once, after the last stripe.
+  Sealed seal(@Nullable String etag, @Nullable String partMd5, ClusterKey key) {
+    var sums = digests.stream().map(ShardDigest::finish).toList();
+    var footer = ShardFooter.encode(draft.seal(etag, partMd5, sums), key);
+    return new Sealed(ZeroCopyBuffers.of(footer), ShardDigest.ofFooter(footer), sums);
+  }
+}

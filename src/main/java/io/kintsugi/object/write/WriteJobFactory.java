@@ -1,0 +1,60 @@
+package io.kintsugi.object.write;
+
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.FindUpload;
+import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.format.PartialManifest.Attributes;
+import io.kintsugi.format.PartialManifest.Upload;
+import io.vertx.core.Future;
+import java.time.temporal.ChronoUnit;
+import org.jspecify.annotations.Nullable;
+
+/// Turns questions into jobs, or says what is wrong with them.
+public final class WriteJobFactory {
+  private final RuntimeEnvironment env;
+
+  public WriteJobFactory(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  /// An object to be written.
+  ///
+  /// @param info of which content type, headers and metadata count
+  public Future<WriteJob> object(String bucket, String key, long sizeBytes, ObjectInfo info) {
+    return job(bucket, key, sizeBytes, info, null);
+  }
+
+  /// A part carries what the object is going to carry, so that each shard can tell.
+  public Future<WriteJob> part(
+      String bucket, String key, String uploadId, int number, long sizeBytes) {
+    return env.bus()
+        .request(CatalogMultipartContract.FIND_UPLOAD, new FindUpload(bucket, key, uploadId))
+        .compose(
+            upload -> job(bucket, key, sizeBytes, upload.info(), new PartOf(uploadId, number)));
+  }
+
+  private record PartOf(String uploadId, int number) {}
+
+  private Future<WriteJob> job(
+      String bucket, String key, long sizeBytes, ObjectInfo info, @Nullable PartOf part) {
+    if (sizeBytes < 0) {
+      return Future.failedFuture(invalid("a body has no negative size"));
+    }
+    try {
+      var upload = part == null ? null : new Upload(part.uploadId(), part.number());
+      var attributes = Attributes.of(info.contentType(), info.headers(), info.metadata());
+      var created = env.clock().instant().truncatedTo(ChronoUnit.MILLIS);
+      return Future.succeededFuture(
+          new WriteJob(bucket, key, sizeBytes, attributes, upload, created));
+    } catch (IllegalArgumentException e) {
+      return Future.failedFuture(invalid(String.valueOf(e.getMessage())));
+    }
+  }
+
+  private static KintsugiException invalid(String text) {
+    return KintsugiException.of(FailureCode.INVALID_REQUEST, text);
+  }
+}

@@ -1,0 +1,55 @@
+package io.kintsugi.origin.config;
+
+import io.kintsugi.contract.origin.OriginCredentials;
+import io.kintsugi.format.KeyRing;
+import io.kintsugi.format.SecretCipher;
+import io.vertx.core.json.JsonObject;
+import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Credentials of origins as the catalog keeps them: under the cluster key, each for its origin
+/// alone.
+public final class CredentialCipher {
+  private static final Logger LOG = LoggerFactory.getLogger(CredentialCipher.class);
+
+  private final KeyRing keys;
+
+  public CredentialCipher(KeyRing keys) {
+    this.keys = keys;
+  }
+
+  /// Null for none.
+  public @Nullable String close(String originId, OriginCredentials secrets) {
+    if (secrets.values().isEmpty()) {
+      return null;
+    }
+    var json = new JsonObject();
+    secrets.values().forEach(json::put);
+    return SecretCipher.wrap(
+        keys, purpose(originId), json.encode().getBytes(StandardCharsets.UTF_8));
+  }
+
+  /// None, too, where they cannot be opened: the origin then says which are missing.
+  public OriginCredentials open(String originId, @Nullable String wrapped) {
+    if (wrapped == null) {
+      return OriginCredentials.NONE;
+    }
+    try {
+      var plain = SecretCipher.unwrap(keys, purpose(originId), wrapped);
+      var values = new HashMap<String, String>();
+      new JsonObject(new String(plain, StandardCharsets.UTF_8))
+          .forEach(entry -> values.put(entry.getKey(), String.valueOf(entry.getValue())));
+      return new OriginCredentials(values);
+    } catch (IllegalArgumentException e) {
+      LOG.error("origin={} credentials cannot be opened: {}", originId, e.getMessage());
+      return OriginCredentials.NONE;
+    }
+  }
+
+  private static String purpose(String originId) {
+    return "origin/" + originId;
+  }
+}

@@ -1,0 +1,5 @@
+/// Describe this package.
+@NullMarked
+package io.kintsugi.origin.config;
+
+import org.jspecify.annotations.NullMarked;

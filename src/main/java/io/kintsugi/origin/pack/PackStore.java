@@ -1,0 +1,197 @@
+package io.kintsugi.origin.pack;
+
+import io.kintsugi.common.WriteSessionManager;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ListPacks;
+import io.kintsugi.contract.origin.OriginContract.Pack;
+import io.kintsugi.contract.origin.OriginContract.RecordWritten;
+import io.kintsugi.contract.origin.OriginContract.RecordsWritten;
+import io.kintsugi.contract.origin.OriginContract.ShardRecord;
+import io.kintsugi.contract.origin.OriginContract.WriteRecords;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.LingerTimer;
+import io.kintsugi.driver.DriverError;
+import io.kintsugi.driver.DriverException;
+import io.kintsugi.driver.StorageDriver;
+import io.kintsugi.format.PackName;
+import io.kintsugi.format.PackRecord;
+import io.kintsugi.format.ShardHeader;
+import io.kintsugi.format.StoragePaths;
+import io.kintsugi.origin.health.IoOperationType;
+import io.kintsugi.origin.runtime.ShardOrigin;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// The packs of one origin: takes small shards in, and tells what there is.
+public final class PackStore {
+  private static final long REQUEST_BYTES_MAX = 4L << 20;
+
+  /// What all askers together may have waiting here; who comes then is told to come again.
+  private static final long HELD_BYTES_MAX = 32L << 20;
+
+  /// How long a stop waits for a flush before it leaves the write session to its lease.
+  private static final Duration CLOSE_LIMIT = Duration.ofSeconds(2);
+
+  private final ShardOrigin origin;
+  private final WriteSessionManager sessions;
+  private final PackWriter writer;
+  private final PackHandleCache handles;
+  private final StandaloneRecordWriter files;
+  private final LingerTimer linger;
+  private GroupCommitPolicy company = GroupCommitPolicy.NONE;
+  private long heldBytes;
+
+  public PackStore(ShardOrigin origin) {
+    this.origin = origin;
+    sessions = new WriteSessionManager(origin.env(), "origin/" + origin.id());
+    writer = new PackWriter(origin, sessions, new PackMetrics(origin.env(), origin.id()));
+    handles = new PackHandleCache(origin::release);
+    files = new StandaloneRecordWriter(origin);
+    linger = new LingerTimer(origin.env(), this::flush);
+    origin.whenMoved(() -> {
+      writer.moved();
+      handles.moved();
+    });
+  }
+
+  public PackHandleCache handles() {
+    return handles;
+  }
+
+  /// Whether this process may still append to a pack.
+  public boolean isOpen(String name) {
+    return writer.isOpen(name);
+  }
+
+  /// Writes each record, into a pack where the place can do that; done when all are flushed, or
+  /// have failed each for itself.
+  public Future<RecordsWritten> write(WriteRecords request) {
+    long bytes = bytes(request);
+    if (bytes > REQUEST_BYTES_MAX) {
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "more than 4 MiB of records at once");
+    }
+    origin.requireWritable(request.incarnation());
+    if (heldBytes + bytes > HELD_BYTES_MAX) {
+      throw KintsugiException.of(
+          FailureCode.UNAVAILABLE,
+          "origin " + origin.id() + " has too many records waiting",
+          "what",
+          "busy");
+    }
+    heldBytes += bytes;
+    var outcomes = new ArrayList<Future<RecordWritten>>(request.records().size());
+    for (var record : request.records()) {
+      outcomes.add(write(request.incarnation(), record));
+    }
+    // Only now, so that all of them can go together.
+    company = company.asked();
+    var timeout = company.patience(outcomes.size(), bytes);
+    if (timeout.isZero()) {
+      linger.end();
+    } else {
+      linger.atMost(timeout);
+    }
+    return Future.all(outcomes)
+        .map(_ -> new RecordsWritten(outcomes.stream().map(Future::result).toList()))
+        .onComplete(_ -> {
+          heldBytes -= bytes;
+          company = company.answered();
+        });
+  }
+
+  private void flush() {
+    company = company.flushed();
+    writer.proceed();
+  }
+
+  private Future<RecordWritten> write(String incarnation, ShardRecord record) {
+    var objection = objection(record);
+    if (objection != null) {
+      return Future.succeededFuture(PendingPackRecord.failed(objection));
+    }
+    return origin.driver().canAppend()
+        ? writer.write(incarnation, record.bytes())
+        : files.write(incarnation, record);
+  }
+
+  /// A mistake of an asker must not put into a pack what nobody can make sense of.
+  private static @Nullable KintsugiException objection(ShardRecord record) {
+    var name = StoragePaths.parse(record.name());
+    if (name.isEmpty()) {
+      return KintsugiException.of(
+          FailureCode.INVALID_REQUEST, "not a shard's name: " + record.name());
+    }
+    int size = record.bytes().sizeBytes();
+    var head = new byte[Math.min(size, ShardHeader.BYTES)];
+    record.bytes().view().get(head);
+    var objection = PackRecord.objection(name.get(), head, size);
+    return objection == null
+        ? null
+        : KintsugiException.of(
+            FailureCode.INVALID_REQUEST, "not the shard " + record.name() + ": " + objection);
+  }
+
+  public static long bytes(WriteRecords request) {
+    return request.records().stream().mapToLong(record -> record.bytes().sizeBytes()).sum();
+  }
+
+  /// The packs that exist.
+  public Future<OriginContract.Packs> list(ListPacks request) {
+    origin.requireOurs(request.incarnation());
+    writer.sealIfOver();
+    return origin
+        .open(() -> sizes(origin.driver()), _ -> {})
+        .recover(cause -> Future.failedFuture(origin.fail(IoOperationType.LIST, cause)))
+        .map(found ->
+            new OriginContract.Packs(
+                found.stream()
+                    .map(
+                        pack -> new Pack(pack.name(), pack.sizeBytes(), writer.isOpen(pack.name())))
+                    .toList()));
+  }
+
+  private static List<Pack> sizes(StorageDriver driver) throws DriverException {
+    var found = new ArrayList<Pack>();
+    for (var fileName : names(driver)) {
+      var name = PackName.DIRECTORY + "/" + fileName;
+      if (PackName.parse(name).isPresent()) {
+        try {
+          found.add(new Pack(name, driver.sizeOf(name), false));
+        } catch (DriverException e) {
+          // What went away since it was listed is no longer there.
+          if (!(e.fault() instanceof DriverError.NotFound)) {
+            throw e;
+          }
+        }
+      }
+    }
+    found.sort(Comparator.comparing(Pack::name));
+    return found;
+  }
+
+  private static List<String> names(StorageDriver driver) throws DriverException {
+    try {
+      return driver.list(PackName.DIRECTORY);
+    } catch (DriverException e) {
+      if (e.fault() instanceof DriverError.NotFound) {
+        return List.of();
+      }
+      throw e;
+    }
+  }
+
+  /// Takes no more, and ends the right to write once nothing is written any more.
+  public Future<Void> close() {
+    handles.moved();
+    Promise<Void> late = Promise.promise();
+    var limit = origin.env().after(CLOSE_LIMIT, late::complete);
+    var closed = writer.close().compose(_ -> sessions.close()).onComplete(_ -> limit.cancel());
+    return Future.any(closed, late.future()).mapEmpty();
+  }
+}

@@ -1,0 +1,57 @@
+package io.kintsugi.origin.pack;
+
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.origin.OriginContract.RecordWritten;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.InlineBytes;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+
+/// A record on its way into a pack, and what becomes of it.
+final class PendingPackRecord {
+  private final String incarnation;
+  private final InlineBytes bytes;
+  private final Promise<RecordWritten> written = Promise.promise();
+  private boolean again;
+
+  PendingPackRecord(String incarnation, InlineBytes bytes) {
+    this.incarnation = incarnation;
+    this.bytes = bytes;
+  }
+
+  /// Of the origin, as the asker knows it.
+  String incarnation() {
+    return incarnation;
+  }
+
+  InlineBytes bytes() {
+    return bytes;
+  }
+
+  int sizeBytes() {
+    return bytes.sizeBytes();
+  }
+
+  Future<RecordWritten> written() {
+    return written.future();
+  }
+
+  /// Whether it may be written once more, after a pack that failed; true only once.
+  boolean tryAgain() {
+    boolean first = !again;
+    again = true;
+    return first;
+  }
+
+  void succeed(PackLocation place) {
+    written.complete(new RecordWritten(place, null, null));
+  }
+
+  void fail(KintsugiException failure) {
+    written.complete(failed(failure));
+  }
+
+  static RecordWritten failed(KintsugiException failure) {
+    return new RecordWritten(null, failure.code().name(), failure.text());
+  }
+}

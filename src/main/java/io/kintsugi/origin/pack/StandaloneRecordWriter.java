@@ -1,0 +1,61 @@
+package io.kintsugi.origin.pack;
+
+import io.kintsugi.contract.origin.OriginContract.RecordWritten;
+import io.kintsugi.contract.origin.OriginContract.ShardRecord;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.driver.DriverException;
+import io.kintsugi.format.PackRecord;
+import io.kintsugi.format.ShardHeader;
+import io.kintsugi.origin.health.IoOperationType;
+import io.kintsugi.origin.runtime.ShardOrigin;
+import io.kintsugi.origin.verify.ShardVerifier;
+import io.vertx.core.Future;
+import java.nio.ByteBuffer;
+
+/// Writes records as files of their own, for places that cannot let a file grow.
+final class StandaloneRecordWriter {
+  private final ShardOrigin origin;
+
+  StandaloneRecordWriter(ShardOrigin origin) {
+    this.origin = origin;
+  }
+
+  /// Done when the file and its name are flushed, or cannot be; never fails.
+  Future<RecordWritten> write(String incarnation, ShardRecord record) {
+    var name = ShardVerifier.parse(record.name());
+    long begin = origin.env().nanos();
+    int losses = origin.losses();
+    return origin
+        .open(() -> create(record), _ -> {})
+        .compose(_ -> origin.flushLeaf(name.leaf(), losses))
+        .map(_ -> {
+          origin.requireOurs(incarnation);
+          origin.took(IoOperationType.WRITE, origin.env().nanos() - begin);
+          origin.wrote(record.bytes().sizeBytes() + PackRecord.GAP_BYTES);
+          return new RecordWritten(null, null, null);
+        })
+        .recover(cause -> Future.succeededFuture(PendingPackRecord.failed(failure(cause))));
+  }
+
+  private boolean create(ShardRecord record) throws DriverException {
+    var bytes = record.bytes().view();
+    try (var file = origin.driver().createNew(record.name())) {
+      file.write(bytes.slice(0, ShardHeader.BYTES));
+      file.write(ByteBuffer.allocate(PackRecord.GAP_BYTES));
+      file.write(bytes.position(ShardHeader.BYTES));
+      file.flush();
+    }
+    return true;
+  }
+
+  private KintsugiException failure(Throwable cause) {
+    var failure = origin.fail(IoOperationType.WRITE, cause);
+    if (!failure.is(FailureCode.NOT_FOUND)) {
+      return failure;
+    }
+    // That the folder for a new file is not there says that the disk is not.
+    origin.check();
+    return origin.unavailable("has no place for shards");
+  }
+}

@@ -1,0 +1,92 @@
+package io.kintsugi.origin.registry;
+
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.vertx.core.Vertx;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Opens origins anew that are unwell since a file was changed that they were opened with, such as
+/// a password or a certificate, and those that could not be opened. So a key that was rotated is
+/// taken up without a start of the node.
+public final class CredentialReloader {
+  private static final Logger LOG = LoggerFactory.getLogger(CredentialReloader.class);
+  private static final String FILE = "_file";
+
+  /// One that could not be opened is tried again after that, whether a file was changed or not.
+  private static final Duration REST = Duration.ofMinutes(5);
+
+  /// Its files as they were when it was opened.
+  private record Opened(Map<String, String> files, long atNanos) {}
+
+  private final RuntimeEnvironment env;
+  private final Vertx vertx;
+  private final OriginRegistry registry;
+  private final Map<String, Opened> opened = new HashMap<>();
+
+  public CredentialReloader(RuntimeEnvironment env, Vertx vertx, OriginRegistry registry) {
+    this.env = env;
+    this.vertx = vertx;
+    this.registry = registry;
+  }
+
+  public void look() {
+    for (var entry : registry.entries()) {
+      var definition = entry.definition();
+      if (definition.enabled()) {
+        vertx
+            .executeBlocking(() -> files(definition), false)
+            .onSuccess(files -> consider(entry, files));
+      }
+    }
+  }
+
+  /// By their names, with all that tells one content from another.
+  private static Map<String, String> files(OriginDefinition definition) {
+    var files = new TreeMap<String, String>();
+    definition
+        .settings()
+        .forEach((name, value) -> {
+          if (name.endsWith(FILE)) {
+            files.put(value, stamp(Path.of(value)));
+          }
+        });
+    return files;
+  }
+
+  private static String stamp(Path file) {
+    try {
+      return Files.getLastModifiedTime(file) + " " + Files.size(file);
+    } catch (IOException e) {
+      return "";
+    }
+  }
+
+  private void consider(OriginRegistryEntry entry, Map<String, String> files) {
+    var id = entry.definition().id();
+    long now = env.nanos();
+    var before = opened.computeIfAbsent(id, _ -> new Opened(files, now));
+    var state = entry.told();
+    boolean changed = !files.equals(before.files());
+    boolean refused = !entry.isServed() && state.flags().contains(OriginState.MISCONFIGURED);
+    boolean due = refused && now - before.atNanos() > REST.toNanos();
+    if (!due && !(changed && (refused || state.health().equals("unhealthy")))) {
+      return;
+    }
+    opened.put(id, new Opened(files, now));
+    LOG.info("origin={} is opened anew: {}", id, changed ? "its files were changed" : "it was not");
+    registry
+        .alone(id, () -> registry.release(entry).compose(_ -> registry.serve(entry)))
+        .onFailure(cause ->
+            LOG.debug("origin={} not opened: {}", id, KintsugiException.from(cause).text()));
+  }
+}

@@ -1,0 +1,108 @@
+package io.kintsugi.origin.sync;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.kintsugi.contract.origin.OriginFileSyncContract;
+import io.kintsugi.contract.origin.OriginFileSyncContract.CutFile;
+import io.kintsugi.contract.origin.OriginFileSyncContract.FileCut;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.stream.ByteStreamSource;
+import io.kintsugi.core.stream.StreamTransport;
+import io.kintsugi.delta.ChunkIndexRecord;
+import io.kintsugi.delta.ChunkIndexRecord.Decoded;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.buffer.Buffer;
+import org.jspecify.annotations.Nullable;
+
+/// The recipe of a file on another origin, asked for and taken.
+final class ChunkIndexFetcher {
+  /// No recipe is longer.
+  private static final int BYTES_MAX = 64 << 20;
+
+  /// @param told what it took there
+  record Told(ChunkIndexRecord record, FileCut told) {}
+
+  private final String from;
+  private final ByteStreamSource source;
+  private final Buffer bytes = Buffer.buffer();
+  private final Promise<Told> promise = Promise.promise();
+
+  private ChunkIndexFetcher(String from, ByteStreamSource source) {
+    this.from = from;
+    this.source = source;
+  }
+
+  static ChunkIndexFetcher at(
+      RuntimeEnvironment env,
+      String from,
+      String path,
+      @Nullable Integer normalBytes,
+      boolean reread,
+      long bytesPerSecond) {
+    var asking =
+        new ChunkIndexFetcher(from, env.streams().await(StreamTransport.SHARD_WINDOW_BYTES));
+    asking.take();
+    env.bus()
+        .request(
+            OriginFileSyncContract.CUT_FILE.at(from),
+            new CutFile(path, normalBytes, reread, bytesPerSecond, asking.source.ticket()))
+        .onFailure(cause -> asking.fail(away(from, cause)));
+    return asking;
+  }
+
+  /// What went wrong there, said so that nobody takes it for the doing of the origin here.
+  static KintsugiException away(String from, Throwable cause) {
+    var failure = KintsugiException.from(cause);
+    return failure.is(FailureCode.TIMEOUT)
+        ? KintsugiException.of(FailureCode.UNAVAILABLE, "origin " + from + ": " + failure.text())
+        : failure;
+  }
+
+  Future<Told> told() {
+    return promise.future();
+  }
+
+  void cancel(KintsugiException reason) {
+    fail(reason);
+  }
+
+  private void take() {
+    source.exceptionHandler(cause -> promise.tryFail(away(from, cause)));
+    source.endHandler(_ -> end());
+    source.handler(piece -> {
+      bytes.appendBuffer(piece);
+      if (bytes.length() > BYTES_MAX) {
+        fail(unreadable("it is too long"));
+      }
+    });
+  }
+
+  private void fail(KintsugiException failure) {
+    source.cancel(failure);
+    promise.tryFail(failure);
+  }
+
+  private void end() {
+    int line = 0;
+    while (line < bytes.length() && bytes.getByte(line) != '\n') {
+      line++;
+    }
+    if (line == bytes.length()) {
+      promise.tryFail(unreadable("it has no head"));
+      return;
+    }
+    var head = JsonCodec.decode(bytes.getString(0, line, UTF_8.name()), FileCut.class);
+    switch (ChunkIndexRecord.decode(bytes.getBytes(line + 1, bytes.length()))) {
+      case Decoded.Sound(var record) -> promise.tryComplete(new Told(record, head));
+      case Decoded.Unreadable(var why) -> promise.tryFail(unreadable(why));
+    }
+  }
+
+  private static KintsugiException unreadable(String why) {
+    return KintsugiException.of(FailureCode.INTERNAL_ERROR, "a recipe cannot be read: " + why);
+  }
+}

@@ -1,0 +1,322 @@
+package io.kintsugi.rest;
+
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.diagnostics.TraceContext;
+import io.kintsugi.rest.support.RestRequest;
+import io.kintsugi.rest.support.RestResponse;
+import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.web.ErrorResponse;
+import io.kintsugi.web.HttpRequestMetrics;
+import io.kintsugi.web.LocalAccessPolicy;
+import io.kintsugi.web.PathSuggester;
+import io.kintsugi.web.ResponseEnvelope;
+import io.kintsugi.web.RestErrorCode;
+import io.vertx.core.Future;
+import io.vertx.core.VertxException;
+import io.vertx.core.buffer.Buffer;
+import io.vertx.core.http.HttpHeaders;
+import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.http.HttpServerResponse;
+import io.vertx.core.http.HttpVersion;
+import io.vertx.core.json.JsonObject;
+import io.vertx.ext.web.RoutingContext;
+import io.vertx.ext.web.handler.HttpException;
+import java.io.IOException;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// What happens to every request: it gets an id, is checked, answered, counted. Whatever fails
+/// comes out here as an error with a stable code.
+final class RestRequestPipeline {
+  private static final Logger LOG = LoggerFactory.getLogger(RestRequestPipeline.class);
+  private static final String JSON = "application/json";
+  private static final String LIMIT = "body.limit";
+  private static final String REQUEST_ID = "X-Request-Id";
+  private static final int BAD_REQUEST = 400;
+  private static final int NOT_FOUND = 404;
+  private static final int METHOD_NOT_ALLOWED = 405;
+  private static final int TOO_LARGE = 413;
+  private static final int UNSUPPORTED_TYPE = 415;
+  private static final int OUR_FAULT = 500;
+
+  private static final ErrorResponse BADLY_ENCODED =
+      ErrorResponse.of(
+          BAD_REQUEST, RestErrorCode.INVALID_REQUEST, "the path or query is badly encoded");
+
+  private final RuntimeEnvironment env;
+  private final HttpRequestMetrics tally;
+
+  RestRequestPipeline(RuntimeEnvironment env, HttpRequestMetrics tally) {
+    this.env = env;
+    this.tally = tally;
+  }
+
+  /// First for every request.
+  void arrive(RoutingContext context) {
+    var trace = TraceContext.fresh();
+    TraceContext.set(trace);
+    context.response().putHeader(REQUEST_ID, trace).putHeader("X-Content-Type-Options", "nosniff");
+    long begun = env.nanos();
+    context.addEndHandler(_ -> leave(context, begun));
+    if (isDecodable(context)) {
+      context.next();
+    } else {
+      fail(context, BADLY_ENCODED);
+    }
+  }
+
+  /// The router would fail in the middle of looking for the path, and log it as a fault of ours.
+  private static boolean isDecodable(RoutingContext context) {
+    try {
+      return context.normalizedPath() != null && context.request().params() != null;
+    } catch (IllegalArgumentException _) {
+      return false;
+    }
+  }
+
+  private void leave(RoutingContext context, long begun) {
+    var request = context.request();
+    long nanos = env.nanos() - begun;
+    int status = context.response().getStatusCode();
+    tally.request(request.method().name(), status, nanos);
+    LOG.debug(
+        "method={} path={} status={} micros={}",
+        request.method(),
+        request.path(),
+        status,
+        nanos / 1_000);
+  }
+
+  /// Lets only those through whom the route means.
+  void admit(RoutingContext context, RestRoute route) {
+    var request = context.request();
+    context.put(LIMIT, route.takes().limitBytes());
+    try {
+      if (route.access() == RestRoute.Access.LOCAL) {
+        if (!LocalAccessPolicy.isLocal(request)) {
+          throw KintsugiException.of(
+              FailureCode.AUTH_ERROR, "only programs on this machine may call without a token");
+        }
+        LocalAccessPolicy.requireOurs(request.authority(), request.getHeader(HttpHeaders.ORIGIN));
+      }
+      context.next();
+    } catch (KintsugiException failure) {
+      fail(context, ErrorResponse.of(failure));
+    }
+  }
+
+  /// Sends a request away whose body was not read.
+  void refuseUnread(RoutingContext context, KintsugiException why) {
+    failUnread(context, ErrorResponse.of(why));
+  }
+
+  /// Answers a request to a path that is served, if by this method.
+  void answer(RoutingContext context, Map<String, RestRoute> byMethod) {
+    var method = context.request().method().name();
+    var route = byMethod.get(method.equals("HEAD") ? "GET" : method);
+    if (route == null) {
+      var allowed = String.join(", ", new TreeMap<>(byMethod).keySet());
+      fail(
+          context,
+          ErrorResponse.of(
+                  METHOD_NOT_ALLOWED,
+                  RestErrorCode.INVALID_REQUEST,
+                  method + " is not served at this path; " + allowed + " is")
+              .with("allow", allowed)
+              .header("Allow", allowed));
+      return;
+    }
+    if (route.takes() == RestRoute.Takes.JSON && !isJson(context)) {
+      fail(
+          context,
+          ErrorResponse.of(
+              UNSUPPORTED_TYPE,
+              RestErrorCode.INVALID_REQUEST,
+              "a body must be JSON and say so: add the header Content-Type: application/json"));
+      return;
+    }
+    var asked = new RestRequest(context);
+    attempt(route, asked)
+        .onSuccess(reply -> send(context, reply))
+        .onFailure(cause -> {
+          var response = told(context, asked.subject(), cause);
+          if (route.takes() == RestRoute.Takes.STREAM && !context.request().isEnded()) {
+            failUnread(context, response);
+          } else {
+            fail(context, response);
+          }
+        });
+  }
+
+  private static Future<RestResponse> attempt(RestRoute route, RestRequest asked) {
+    try {
+      return route.response().apply(asked);
+    } catch (RuntimeException e) {
+      return Future.failedFuture(e);
+    }
+  }
+
+  private static boolean isJson(RoutingContext context) {
+    if (context.body().length() <= 0) {
+      return true;
+    }
+    var type = context.request().getHeader(HttpHeaders.CONTENT_TYPE);
+    if (type == null) {
+      return false;
+    }
+    int parameters = type.indexOf(';');
+    var bare = (parameters < 0 ? type : type.substring(0, parameters)).strip();
+    return bare.toLowerCase(Locale.ROOT).equals(JSON);
+  }
+
+  /// What a client did wrong is its own affair; what this node could not do stands in the log.
+  private static ErrorResponse told(
+      RoutingContext context, Map<String, String> subject, Throwable cause) {
+    // The query is decoded only when it is first asked for.
+    if (cause instanceof HttpException http && http.getStatusCode() == BAD_REQUEST) {
+      return BADLY_ENCODED;
+    }
+    var response = ErrorResponse.of(cause);
+    if (response.status() >= OUR_FAULT) {
+      var event = response.isUnexpected() ? LOG.atError().setCause(cause) : LOG.atWarn();
+      for (var known : subject.entrySet()) {
+        event = event.addKeyValue(known.getKey(), known.getValue());
+      }
+      var failure = KintsugiException.from(cause);
+      event
+          .addKeyValue("code", failure.code())
+          .log(
+              "request failed method={} path={} status={}: {}",
+              context.request().method(),
+              context.request().path(),
+              response.status(),
+              failure.text());
+    }
+    return response;
+  }
+
+  /// A path nobody serves.
+  void lost(RoutingContext context, Iterable<RestRoute> routes) {
+    var path = context.request().path();
+    var served = new java.util.ArrayList<String>();
+    routes.forEach(route -> served.add(route.path()));
+    var near = String.join(", ", PathSuggester.to(path == null ? "" : path, served));
+    fail(
+        context,
+        ErrorResponse.of(
+                NOT_FOUND, RestErrorCode.NOT_FOUND, "nothing is served at this path; near: " + near)
+            .with("what", "path")
+            .with("nearest", near));
+  }
+
+  /// What the router itself refused.
+  void refused(RoutingContext context) {
+    switch (context.statusCode()) {
+      case TOO_LARGE ->
+          failUnread(
+              context,
+              ErrorResponse.of(
+                      TOO_LARGE,
+                      RestErrorCode.INVALID_REQUEST,
+                      "a body may have at most " + context.get(LIMIT) + " bytes")
+                  .with("limit_bytes", String.valueOf(context.<Long>get(LIMIT))));
+      case BAD_REQUEST -> fail(context, BADLY_ENCODED);
+      default -> {
+        var cause = context.failure();
+        var thrown = cause == null ? new IllegalStateException("router") : cause;
+        fail(context, told(context, Map.of(), thrown));
+      }
+    }
+  }
+
+  private void send(RoutingContext context, RestResponse reply) {
+    var response = context.response();
+    if (response.ended() || response.closed()) {
+      return;
+    }
+    response.setStatusCode(reply.status());
+    switch (reply) {
+      case RestResponse.Data(_, var data, var headers) -> {
+        headers.forEach(response::putHeader);
+        end(response, JSON, ResponseEnvelope.success(data, env.clock().instant()).toBuffer());
+      }
+      case RestResponse.Bare(_, var body) -> end(response, JSON, body.toBuffer());
+      case RestResponse.Text(_, var type, var text) -> end(response, type, Buffer.buffer(text));
+      case RestResponse.Bytes(_, var bytes, var headers) -> {
+        headers.forEach(response::putHeader);
+        end(response, "application/octet-stream", bytes);
+      }
+      case RestResponse.Stream(_, var bytes, var headers) -> {
+        headers.forEach(response::putHeader);
+        response.putHeader(HttpHeaders.CONTENT_TYPE, "application/octet-stream");
+        response.putHeader("Cache-Control", "no-store");
+        // What breaks off must not look as if it were whole.
+        bytes
+            .pipe()
+            .endOnFailure(false)
+            .to(response)
+            .onFailure(cause -> {
+              if (!hasLeft(cause)) {
+                LOG.warn(
+                    "answer broken off path={}: {}",
+                    context.request().path(),
+                    KintsugiException.from(cause).text());
+              }
+              bytes.cancel(KintsugiException.of(FailureCode.CANCELLED, "the client went away"));
+              context.request().connection().close();
+            });
+      }
+    }
+  }
+
+  /// Whether it was the client who broke an answer off: nobody here has to act on that.
+  private static boolean hasLeft(Throwable cause) {
+    return cause instanceof VertxException || cause instanceof IOException;
+  }
+
+  /// Ends the connection with the answer. By HTTP/2 a stream ends by itself, and a header that says
+  /// so is malformed.
+  private void failUnread(RoutingContext context, ErrorResponse error) {
+    boolean alone = context.request().version() != HttpVersion.HTTP_2;
+    fail(context, alone ? error.header("Connection", "close") : error);
+  }
+
+  private void fail(RoutingContext context, ErrorResponse error) {
+    var response = context.response();
+    if (response.ended() || response.closed()) {
+      return;
+    }
+    end(response, error, error.body(env.clock().instant()));
+  }
+
+  /// Bytes that are not HTTP.
+  void garbled(HttpServerRequest request) {
+    var error =
+        ErrorResponse.of(
+                BAD_REQUEST,
+                RestErrorCode.INVALID_REQUEST,
+                "this could not be read as an HTTP request")
+            .header("Connection", "close");
+    var response = request.response();
+    end(response, error, error.body(env.clock().instant()));
+    request.connection().close();
+  }
+
+  private static void end(HttpServerResponse response, ErrorResponse error, JsonObject body) {
+    response.setStatusCode(error.status());
+    error.headers().forEach(response::putHeader);
+    end(response, JSON, body.toBuffer());
+  }
+
+  private static void end(HttpServerResponse response, String type, @Nullable Buffer body) {
+    response.putHeader(HttpHeaders.CONTENT_TYPE, type).putHeader("Cache-Control", "no-store");
+    var ended = body == null ? response.end() : response.end(body);
+    ended.onFailure(cause -> LOG.debug("client went away", cause));
+  }
+}

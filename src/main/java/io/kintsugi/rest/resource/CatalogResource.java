@@ -1,0 +1,88 @@
+package io.kintsugi.rest.resource;
+
+import io.kintsugi.contract.JournalContract;
+import io.kintsugi.contract.JournalContract.GetJournal;
+import io.kintsugi.contract.JournalContract.JournalView;
+import io.kintsugi.contract.JournalContract.RebuildView;
+import io.kintsugi.contract.JournalContract.StartRebuild;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.rest.support.RestRequest;
+import io.kintsugi.rest.support.RestResponse;
+import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.web.JsonFieldReader;
+import io.kintsugi.web.ResponseEnvelope;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.util.List;
+import java.util.TreeMap;
+
+/// The catalog and its journal: whether it is in use, and its way back from the origins.
+public final class CatalogResource {
+  private final RuntimeEnvironment env;
+
+  public CatalogResource(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.get("/admin/catalog", this::get),
+        RestRoute.post("/admin/catalog/rebuild", this::rebuild));
+  }
+
+  private Future<RestResponse> get(RestRequest asked) {
+    asked.nothing();
+    return env.bus()
+        .request(JournalContract.GET_JOURNAL, new GetJournal())
+        .map(view -> RestResponse.data(body(view)));
+  }
+
+  private Future<RestResponse> rebuild(RestRequest asked) {
+    var request = asked.body(CatalogResource::wish);
+    return env.bus()
+        .request(JournalContract.START_REBUILD, request)
+        .map(view -> RestResponse.data(body(view)));
+  }
+
+  private static StartRebuild wish(JsonFieldReader body) {
+    return new StartRebuild(
+        Boolean.TRUE.equals(body.flag("dry_run")),
+        Boolean.TRUE.equals(body.flag("accept_gap")),
+        Boolean.TRUE.equals(body.flag("from_empty")));
+  }
+
+  private static JsonObject body(JournalView view) {
+    var rebuild = view.rebuild();
+    return new JsonObject()
+        .put("state", view.state())
+        .put("reason", view.reason())
+        .put("journal_seq", view.reachedSeq())
+        .put("copies", view.copies())
+        .put("origins", new JsonArray(view.origins()))
+        .put("warning", view.warning())
+        .put("rebuild", rebuild == null ? null : body(rebuild));
+  }
+
+  private static JsonObject body(RebuildView rebuild) {
+    var counts = new JsonObject();
+    new TreeMap<>(rebuild.counts()).forEach(counts::put);
+    var ended = rebuild.ended();
+    return new JsonObject()
+        .put("dry_run", rebuild.dryRun())
+        .put("phase", rebuild.phase())
+        .put("from_seq", rebuild.fromSeq())
+        .put("to_seq", rebuild.toSeq())
+        .put("seq", rebuild.seq())
+        .put("snapshot_seq", rebuild.snapshotSeq())
+        .put("sources", new JsonArray(rebuild.sources()))
+        .put("gaps", new JsonArray(rebuild.gaps()))
+        .put("refused", new JsonArray(rebuild.refused()))
+        .put("uncertain", new JsonArray(rebuild.uncertain()))
+        .put("not_adopted", new JsonArray(rebuild.notAdopted()))
+        .put("counts", counts)
+        .put("started", ResponseEnvelope.time(rebuild.started()))
+        .put("ended", ended == null ? null : ResponseEnvelope.time(ended))
+        .put("error", rebuild.error());
+  }
+}

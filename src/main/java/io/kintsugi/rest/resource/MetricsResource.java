@@ -1,0 +1,152 @@
+package io.kintsugi.rest.resource;
+
+import io.kintsugi.contract.MetricsContract;
+import io.kintsugi.contract.MetricsContract.MetricValue;
+import io.kintsugi.contract.MetricsContract.MetricValues;
+import io.kintsugi.contract.MetricsContract.QueryMetrics;
+import io.kintsugi.contract.MetricsContract.Scrape;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.rest.support.ComponentHealth;
+import io.kintsugi.rest.support.RestRequest;
+import io.kintsugi.rest.support.RestResponse;
+import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.web.DurationFormat;
+import io.kintsugi.web.ResponseEnvelope;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+
+/// Figures, as JSON, CSV, or what Prometheus reads.
+public final class MetricsResource {
+  private static final String PROMETHEUS = "text/plain; version=0.0.4; charset=utf-8";
+  private static final String CSV = "text/csv; charset=utf-8";
+  private static final long HOUR_MILLIS = Duration.ofHours(1).toMillis();
+
+  private final RuntimeEnvironment env;
+  private final HealthResource health;
+
+  private record Wish(QueryMetrics query, String format) {}
+
+  public MetricsResource(RuntimeEnvironment env, HealthResource health) {
+    this.env = env;
+    this.health = health;
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.get("/metrics/system", this::system),
+        RestRoute.get("/metrics/prometheus", this::prometheus),
+        RestRoute.get("/metrics", this::prometheus));
+  }
+
+  private Future<RestResponse> system(RestRequest asked) {
+    var request =
+        asked.query(query ->
+            new Wish(
+                new QueryMetrics(
+                    query.durationMillis("period", HOUR_MILLIS), query.list("metrics")),
+                Objects.requireNonNullElse(
+                    query.choice("format", List.of("json", "csv")), "json")));
+    return env.bus()
+        .request(MetricsContract.QUERY_METRICS, request.query())
+        .map(values ->
+            request.format().equals("csv")
+                ? RestResponse.text(CSV, csv(values))
+                : RestResponse.data(json(request.query().periodMillis(), values)));
+  }
+
+  private static JsonObject json(long periodMillis, MetricValues values) {
+    var metrics = new JsonObject();
+    for (var metric : values.metrics()) {
+      metrics.put(
+          key(metric),
+          new JsonObject()
+              .put("value", number(metric.value()))
+              .put("unit", metric.unit())
+              .put("labels", labels(metric.labels())));
+    }
+    return new JsonObject()
+        .put("period", DurationFormat.exact(periodMillis))
+        .put(
+            "timestamp_range",
+            new JsonObject()
+                .put("start", ResponseEnvelope.time(values.start()))
+                .put("end", ResponseEnvelope.time(values.end())))
+        .put("metrics", metrics);
+  }
+
+  /// A metric with labels appears once per set of them.
+  private static String key(MetricValue metric) {
+    if (metric.labels().isEmpty()) {
+      return metric.name();
+    }
+    var pairs =
+        new TreeMap<>(metric.labels())
+            .entrySet().stream().map(e -> e.getKey() + "=" + e.getValue()).toList();
+    return metric.name() + "{" + String.join(",", pairs) + "}";
+  }
+
+  private static JsonObject labels(Map<String, String> labels) {
+    var body = new JsonObject();
+    new TreeMap<>(labels).forEach(body::put);
+    return body;
+  }
+
+  /// A whole number is written as one.
+  private static Number number(double value) {
+    if (!Double.isFinite(value)) {
+      return 0;
+    }
+    return value == Math.rint(value) && Math.abs(value) < Long.MAX_VALUE
+        ? (Number) (long) value
+        : (Number) value;
+  }
+
+  private static String csv(MetricValues values) {
+    var text = new StringBuilder("name,labels,value,unit,start,end\n");
+    for (var metric : values.metrics()) {
+      var labels = key(metric).substring(metric.name().length());
+      text.append(metric.name())
+          .append(",\"")
+          .append(labels.replace("\"", "\"\""))
+          .append("\",")
+          .append(number(metric.value()))
+          .append(',')
+          .append(metric.unit())
+          .append(',')
+          .append(ResponseEnvelope.time(values.start()))
+          .append(',')
+          .append(ResponseEnvelope.time(values.end()))
+          .append('\n');
+    }
+    return text.toString();
+  }
+
+  private Future<RestResponse> prometheus(RestRequest asked) {
+    asked.nothing();
+    var parts = health.parts();
+    return env.bus()
+        .request(MetricsContract.SCRAPE, new Scrape())
+        .compose(scraped ->
+            parts.map(found -> RestResponse.text(PROMETHEUS, scraped.text() + "\n" + text(found))));
+  }
+
+  /// What a part complains of has no figure of its own.
+  private static String text(List<ComponentHealth> parts) {
+    var text =
+        new StringBuilder(
+            """
+            # HELP kintsugi_part_healthy 1 if this part of the node is healthy, see /status/health
+            # TYPE kintsugi_part_healthy gauge
+            """);
+    for (var part : parts) {
+      int healthy = part.condition() == ComponentHealth.Condition.HEALTHY ? 1 : 0;
+      text.append("kintsugi_part_healthy{part=\"%s\"} %d\n".formatted(part.name(), healthy));
+    }
+    return text.toString();
+  }
+}

@@ -1,0 +1,134 @@
+package io.kintsugi.rest.resource;
+
+import io.kintsugi.contract.CacheContract;
+import io.kintsugi.contract.CacheContract.GetCache;
+import io.kintsugi.contract.MemberContract;
+import io.kintsugi.contract.MemberContract.GetLogLevels;
+import io.kintsugi.contract.MemberContract.GetNode;
+import io.kintsugi.contract.MemberContract.LogLevels;
+import io.kintsugi.contract.MemberContract.SetLogLevel;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.rest.support.ApiEnumValues;
+import io.kintsugi.rest.support.RestRequest;
+import io.kintsugi.rest.support.RestResponse;
+import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.web.JsonFieldReader;
+import io.kintsugi.web.ResponseEnvelope;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/// This node: what runs on it, and how much it says.
+public final class NodeResource {
+  private static final String FEATURE = "[a-z0-9]{1,32}";
+
+  private final RuntimeEnvironment env;
+
+  public NodeResource(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.get("/admin/verticles", this::verticles),
+        RestRoute.get("/api/v1/cache", this::cache),
+        RestRoute.get("/admin/logging", this::levels),
+        RestRoute.put("/admin/logging", this::setLevels));
+  }
+
+  private Future<RestResponse> verticles(RestRequest asked) {
+    asked.nothing();
+    return env.bus()
+        .request(MemberContract.GET_NODE, new GetNode())
+        .map(node -> {
+          var verticles = new JsonArray();
+          for (var verticle : node.verticles()) {
+            verticles.add(
+                new JsonObject()
+                    .put("name", verticle.name())
+                    .put("class", verticle.type())
+                    .put("instances", verticle.instances())
+                    .put("threading", verticle.threading())
+                    .put("required", verticle.required())
+                    .put("state", verticle.state()));
+          }
+          var ports = new JsonObject();
+          new TreeMap<>(node.ports()).forEach(ports::put);
+          return RestResponse.data(
+              new JsonObject()
+                  .put("node", node.node())
+                  .put("version", node.version())
+                  .put("started_at", ResponseEnvelope.time(node.started()))
+                  .put("ready", node.ready())
+                  .put("verticles", verticles)
+                  .put("ports", ports));
+        });
+  }
+
+  private Future<RestResponse> cache(RestRequest asked) {
+    asked.nothing();
+    return env.bus()
+        .request(CacheContract.GET_CACHE, new GetCache())
+        .map(view ->
+            RestResponse.data(
+                new JsonObject()
+                    .put("mode", view.mode())
+                    .put("limit_bytes", view.limitBytes())
+                    .put("bytes", view.bytes())
+                    .put("copies", view.copies())
+                    .put("hits", view.hits())
+                    .put("misses", view.misses())
+                    .put("stored", view.stored())
+                    .put("evicted", view.evicted())
+                    .put("damaged", view.damaged())));
+  }
+
+  private Future<RestResponse> levels(RestRequest asked) {
+    asked.nothing();
+    return env.bus()
+        .request(MemberContract.GET_LOG_LEVELS, new GetLogLevels())
+        .map(NodeResource::reply);
+  }
+
+  private Future<RestResponse> setLevels(RestRequest asked) {
+    var wishes = asked.body(NodeResource::readLevels);
+    Future<Void> set = Future.succeededFuture();
+    for (var request : wishes.entrySet()) {
+      set =
+          set.compose(_ ->
+              env.bus()
+                  .request(
+                      MemberContract.SET_LOG_LEVEL,
+                      new SetLogLevel(request.getKey(), request.getValue()))
+                  .mapEmpty());
+    }
+    return set.compose(_ -> env.bus().request(MemberContract.GET_LOG_LEVELS, new GetLogLevels()))
+        .map(NodeResource::reply);
+  }
+
+  private static Map<String, String> readLevels(JsonFieldReader body) {
+    var levels = body.object("levels");
+    if (levels == null) {
+      if (!body.has("levels")) {
+        body.refuse("levels", "is missing; it is an object such as {\"scan\": \"debug\"}");
+      }
+      return Map.of();
+    }
+    var wishes = levels.choices(ApiEnumValues.LOG_LEVELS);
+    for (var feature : wishes.keySet()) {
+      if (!feature.matches(FEATURE)) {
+        levels.refuse(feature, "is not the name of a feature");
+      }
+    }
+    return wishes;
+  }
+
+  private static RestResponse reply(LogLevels levels) {
+    var body = new JsonObject();
+    new TreeMap<>(levels.levels()).forEach(body::put);
+    return RestResponse.data(new JsonObject().put("levels", body));
+  }
+}

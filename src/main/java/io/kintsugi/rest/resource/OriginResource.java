@@ -1,0 +1,178 @@
+package io.kintsugi.rest.resource;
+
+import io.kintsugi.contract.GcContract;
+import io.kintsugi.contract.GcContract.BrakeMoved;
+import io.kintsugi.contract.GcContract.ReviewBrake;
+import io.kintsugi.contract.OutageContract;
+import io.kintsugi.contract.OutageContract.AbsenceReport;
+import io.kintsugi.contract.OutageContract.GetAbsences;
+import io.kintsugi.contract.OutageContract.SetLost;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.ReplaceOrigin;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.rest.support.JsonNumbers;
+import io.kintsugi.rest.support.RestRequest;
+import io.kintsugi.rest.support.RestResponse;
+import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.web.ResponseEnvelope;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Origins: how each is, checked now, or replaced once blank.
+public final class OriginResource {
+  private final RuntimeEnvironment env;
+  private final OriginHealthResource health;
+
+  public OriginResource(RuntimeEnvironment env) {
+    this.env = env;
+    health = new OriginHealthResource(env);
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.get("/api/v1/origins", this::list),
+        RestRoute.post("/api/v1/origins/{id}/check", this::check),
+        RestRoute.get("/api/v1/origins/{id}/health", health::get),
+        RestRoute.post("/api/v1/origins/{id}/health", health::force),
+        RestRoute.post("/api/v1/origins/{id}/replace", this::replace),
+        RestRoute.post("/api/v1/origins/{id}/release", this::release),
+        RestRoute.get("/api/v1/absences", this::absences),
+        RestRoute.post("/api/v1/origins/{id}/lost", asked -> setLost(asked, true)),
+        RestRoute.post("/api/v1/origins/{id}/found", asked -> setLost(asked, false)));
+  }
+
+  private Future<RestResponse> absences(RestRequest asked) {
+    asked.nothing();
+    return env.bus()
+        .request(OutageContract.GET_ABSENCES, new GetAbsences())
+        .map(report -> RestResponse.data(body(report)));
+  }
+
+  private Future<RestResponse> setLost(RestRequest asked, boolean lost) {
+    asked.nothing();
+    return env.bus()
+        .request(OutageContract.SET_LOST, new SetLost(asked.part("id"), lost))
+        .map(report -> RestResponse.data(body(report)));
+  }
+
+  private static JsonObject body(AbsenceReport report) {
+    var origins = new JsonArray();
+    for (var origin : report.origins()) {
+      origins.add(
+          new JsonObject()
+              .put("id", origin.originId())
+              .put("state", origin.state())
+              .put("since", ResponseEnvelope.time(origin.since())));
+    }
+    return new JsonObject()
+        .put("origins", origins)
+        .put("held_up_by", report.code())
+        .put("segments_waiting", report.segments())
+        .put("message", report.message());
+  }
+
+  private Future<List<OriginState>> origins() {
+    return env.bus()
+        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+        .map(OriginContract.Origins::origins);
+  }
+
+  private Future<RestResponse> list(RestRequest asked) {
+    asked.nothing();
+    var files = env.bus().request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins());
+    return Future.all(origins(), files)
+        .map(all -> {
+          var origins = new JsonArray();
+          List<OriginState> shards = all.resultAt(0);
+          shards.forEach(origin -> origins.add(body(origin).put("role", role(false))));
+          files.result().origins().forEach(one -> origins.add(body(one).put("role", role(true))));
+          return RestResponse.data(new JsonObject().put("origins", origins));
+        });
+  }
+
+  public static String role(boolean files) {
+    return files ? OriginDefinition.FILES : OriginDefinition.SHARDS;
+  }
+
+  private Future<RestResponse> one(String id) {
+    return one(id, null);
+  }
+
+  /// @param braked why it still is, if that was looked into
+  private Future<RestResponse> one(String id, @Nullable String braked) {
+    return origins()
+        .map(all ->
+            all.stream()
+                .filter(origin -> origin.id().equals(id))
+                .findFirst()
+                .map(origin ->
+                    RestResponse.data(
+                        braked == null ? body(origin) : body(origin).put("braked", braked)))
+                .orElseThrow(() ->
+                    KintsugiException.of(
+                        FailureCode.NOT_FOUND, "there is no origin " + id, "what", "origin")));
+  }
+
+  private Future<RestResponse> check(RestRequest asked) {
+    asked.nothing();
+    var id = asked.part("id");
+    return env.bus()
+        .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(id))
+        .compose(origin ->
+            origin.braked() == null
+                ? Future.succeededFuture(RestResponse.data(body(origin)))
+                : review(id, false).compose(moved -> one(id, moved.reason())));
+  }
+
+  /// An operator vouches for a braked origin.
+  private Future<RestResponse> release(RestRequest asked) {
+    asked.nothing();
+    var id = asked.part("id");
+    return one(id).compose(_ -> review(id, true)).compose(_ -> one(id));
+  }
+
+  private Future<BrakeMoved> review(String id, boolean force) {
+    return env.bus().request(GcContract.REVIEW_BRAKE, new ReviewBrake(id, force));
+  }
+
+  private Future<RestResponse> replace(RestRequest asked) {
+    asked.nothing();
+    return env.bus()
+        .request(OriginContract.REPLACE_ORIGIN, new ReplaceOrigin(asked.part("id")))
+        .map(origin -> RestResponse.data(body(origin)));
+  }
+
+  public static JsonObject body(OriginState origin) {
+    return new JsonObject()
+        .put("id", origin.id())
+        .put("kind", origin.kind())
+        .put("path", origin.path())
+        .put("domain", origin.domain())
+        .put("priority", origin.priority())
+        .put("health", origin.health())
+        .put("marker", origin.marker())
+        .put("incarnation", origin.incarnation())
+        .put("writable", origin.writable())
+        .put("total_bytes", origin.totalBytes())
+        .put("free_bytes", origin.freeBytes())
+        .put("free_inodes", origin.freeInodes())
+        .put("latency_p50_ms", JsonNumbers.rounded(origin.latencyP50Millis()))
+        .put("latency_p99_ms", JsonNumbers.rounded(origin.latencyP99Millis()))
+        .put("consecutive_failures", origin.consecutiveFailures())
+        .put("last_check", ResponseEnvelope.time(origin.lastCheck()))
+        .put("reason", origin.reason())
+        .put("braked", origin.braked())
+        .put("flags", new JsonArray(origin.flags()));
+  }
+}

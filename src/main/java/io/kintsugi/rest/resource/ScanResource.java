@@ -1,0 +1,204 @@
+package io.kintsugi.rest.resource;
+
+import io.kintsugi.contract.ScanContract;
+import io.kintsugi.contract.ScanContract.ListScans;
+import io.kintsugi.contract.ScanContract.Progress;
+import io.kintsugi.contract.ScanContract.ScanId;
+import io.kintsugi.contract.ScanContract.ScanStarted;
+import io.kintsugi.contract.ScanContract.ScanStatus;
+import io.kintsugi.contract.ScanContract.StartScan;
+import io.kintsugi.contract.catalog.CatalogScanContract;
+import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
+import io.kintsugi.contract.catalog.CatalogScanContract.Issues;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListIssues;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.rest.support.ApiEnumValues;
+import io.kintsugi.rest.support.JsonNumbers;
+import io.kintsugi.rest.support.RestRequest;
+import io.kintsugi.rest.support.RestResponse;
+import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.rest.support.UnreachableShardsJson;
+import io.kintsugi.web.DurationFormat;
+import io.kintsugi.web.JsonFieldReader;
+import io.kintsugi.web.ResponseEnvelope;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Function;
+
+/// Scans: begun, watched, paused, called off.
+public final class ScanResource {
+  private static final int ISSUES_PER_PAGE = 1_000;
+  private static final int SCANS_PER_PAGE = 100;
+  private static final int SCANS_PER_PAGE_MAX = 1_000;
+
+  private final RuntimeEnvironment env;
+
+  public ScanResource(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.post("/admin/scan/start", this::start),
+        RestRoute.get("/admin/scan", this::list),
+        RestRoute.get("/admin/scan/{id}/status", this::status),
+        RestRoute.post("/admin/scan/{id}/pause", change(ScanContract.PAUSE_SCAN)),
+        RestRoute.post("/admin/scan/{id}/resume", change(ScanContract.RESUME_SCAN)),
+        RestRoute.post("/admin/scan/{id}/cancel", change(ScanContract.CANCEL_SCAN)));
+  }
+
+  private Future<RestResponse> start(RestRequest asked) {
+    var request = asked.body(ScanResource::readStart);
+    return env.bus().request(ScanContract.START_SCAN, request).map(ScanResource::started);
+  }
+
+  private static StartScan readStart(JsonFieldReader body) {
+    var priority = ApiEnumValues.priority(body, "priority");
+    var strategy = body.object("strategy");
+    if (strategy == null) {
+      if (!body.has("strategy")) {
+        body.refuse("strategy", "is missing; a whole scan is {\"type\": \"Full\"}");
+      }
+      return new StartScan("Full", null, List.of(), false, null, Priority.NORMAL);
+    }
+    var type = strategy.choice("type", ApiEnumValues.STRATEGIES);
+    if (!strategy.has("type")) {
+      strategy.refuse(
+          "type", "is missing; it is one of " + String.join(", ", ApiEnumValues.STRATEGIES));
+    }
+    var mode = strategy.choice("mode", ApiEnumValues.SCAN_MODES);
+    var scope = strategy.object("scope");
+    var buckets = scope == null ? null : scope.texts("buckets");
+    var system = scope == null ? null : scope.flag("include_system_objects");
+    var most = scope == null ? null : scope.whole("max_objects", 1, Long.MAX_VALUE);
+    if (type != null && !type.equals("Full")) {
+      // Their own fields (since, sample_rate, targets) are the scanner's to refuse, with the
+      // reason.
+      strategy.ignoreRest();
+    }
+    return new StartScan(
+        Objects.requireNonNullElse(type, "Full"),
+        mode,
+        buckets == null ? List.of() : buckets,
+        Boolean.TRUE.equals(system),
+        most,
+        priority == null ? Priority.NORMAL : priority);
+  }
+
+  private static RestResponse started(ScanStarted scan) {
+    return RestResponse.data(
+        new JsonObject()
+            .put("scan_id", scan.scanId())
+            .put("status", scan.status())
+            .put("estimated_duration", DurationFormat.format(scan.estimatedMillis()))
+            .put("estimated_duration_seconds", JsonNumbers.seconds(scan.estimatedMillis()))
+            .put("estimated_objects", scan.estimatedObjects()));
+  }
+
+  private Future<RestResponse> list(RestRequest asked) {
+    var request =
+        asked.query(query ->
+            new ListScans(
+                query.choice("status", ApiEnumValues.SCAN_STATES),
+                query.text("after"),
+                (int) query.whole("limit", 1, SCANS_PER_PAGE_MAX, SCANS_PER_PAGE)));
+    return env.bus()
+        .request(ScanContract.LIST_SCANS, request)
+        .map(page -> {
+          var scans = new JsonArray();
+          page.scans().forEach(scan -> scans.add(body(scan)));
+          return RestResponse.data(
+              new JsonObject().put("scans", scans).put("next_after", page.nextAfter()));
+        });
+  }
+
+  private Future<RestResponse> status(RestRequest asked) {
+    long after = asked.query(query -> query.whole("issues_after", 0, Long.MAX_VALUE, 0));
+    var id = asked.task();
+    var bus = env.bus();
+    return bus.request(ScanContract.GET_SCAN, new ScanId(id))
+        .compose(scan ->
+            bus.request(
+                    CatalogScanContract.LIST_ISSUES,
+                    new ListIssues(scan.scanId(), after, ISSUES_PER_PAGE))
+                .map(issues -> RestResponse.data(withIssues(scan, issues))));
+  }
+
+  private Function<RestRequest, Future<RestResponse>> change(RpcMethod<ScanId, ScanStatus> call) {
+    return asked -> {
+      asked.nothing();
+      return env.bus()
+          .request(call, new ScanId(asked.task()))
+          .map(scan -> RestResponse.data(body(scan)));
+    };
+  }
+
+  private static JsonObject withIssues(ScanStatus scan, Issues issues) {
+    var list = new JsonArray();
+    issues.issues().forEach(issue -> list.add(body(issue)));
+    var counts = new JsonObject();
+    for (int i = 0; i < issues.bySeverity().size() && i < JsonNumbers.SEVERITIES.size(); i++) {
+      counts.put(JsonNumbers.SEVERITIES.get(i), issues.bySeverity().get(i));
+    }
+    var after = issues.nextAfter();
+    return body(scan)
+        .put("issues", list)
+        .put("issues_by_severity", counts)
+        .put(
+            "issues_next",
+            after == null
+                ? null
+                : "/admin/scan/" + scan.scanId() + "/status?issues_after=" + after);
+  }
+
+  private static JsonObject body(Issue issue) {
+    return new JsonObject()
+        .put("issue_type", issue.type().label())
+        .put("severity", issue.severity().label())
+        .put("bucket", issue.bucket())
+        .put("object", issue.object())
+        .put("version_id", issue.versionId())
+        .put("description", issue.description())
+        .put("detected_at", ResponseEnvelope.time(issue.detected()));
+  }
+
+  private static JsonObject body(ScanStatus scan) {
+    var body =
+        new JsonObject()
+            .put("scan_id", scan.scanId())
+            .put("status", scan.status())
+            .put("strategy", scan.strategy())
+            .put("mode", scan.mode())
+            .put("priority", scan.priority().label())
+            .put("progress", body(scan.progress()))
+            .put("created_at", ResponseEnvelope.time(scan.created()))
+            .put("ended_at", ResponseEnvelope.timeOrNull(scan.ended()))
+            .put("reason", scan.reason());
+    return UnreachableShardsJson.put(body, scan);
+  }
+
+  private static JsonObject body(Progress progress) {
+    var remaining = progress.remainingMillis();
+    return new JsonObject()
+        .put("objects_scanned", progress.objectsScanned())
+        .put("objects_total", progress.objectsTotal())
+        .put("bytes_scanned", progress.bytesScanned())
+        .put("physical_bytes", progress.physicalBytes())
+        .put("issues_detected", progress.issuesDetected())
+        .put("unreachable_shards", progress.unreachableShards())
+        .put("completion_percentage", JsonNumbers.rounded(progress.completionPercentage()))
+        .put("scan_rate_ops", JsonNumbers.rounded(progress.scanRateOps()))
+        .put("scan_rate_bps", Math.round(progress.scanRateBps()))
+        .put("elapsed_time", DurationFormat.format(progress.elapsedMillis()))
+        .put("elapsed_seconds", JsonNumbers.seconds(progress.elapsedMillis()))
+        .put("estimated_remaining", remaining == null ? null : DurationFormat.format(remaining))
+        .put(
+            "estimated_remaining_seconds",
+            remaining == null ? null : JsonNumbers.seconds(remaining));
+  }
+}

@@ -1,0 +1,65 @@
+package io.kintsugi.rest.resource;
+
+import io.kintsugi.rest.support.RestRequest;
+import io.kintsugi.rest.support.RestResponse;
+import io.kintsugi.rest.support.RestRoute;
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.core.json.JsonObject;
+import java.util.List;
+
+/// What needs no other part of the node: the description of the API and the front page.
+public final class StaticPageResource {
+  private static final String OPENAPI = "openapi/openapi.json";
+
+  private final JsonObject openapi;
+  private final String version;
+
+  private StaticPageResource(JsonObject openapi, String version) {
+    this.openapi = openapi;
+    this.version = version;
+  }
+
+  /// Reads the description once, when the edge starts.
+  public static Future<StaticPageResource> load(Vertx vertx, String version) {
+    return vertx
+        .fileSystem()
+        .readFile(OPENAPI)
+        .map(text -> new StaticPageResource(new JsonObject(text), version));
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.get("/", this::front),
+        RestRoute.get(
+            "/openapi.json",
+            asked -> {
+              asked.nothing();
+              return Future.succeededFuture(new RestResponse.Bare(RestResponse.OK, openapi));
+            }));
+  }
+
+  private Future<RestResponse> front(RestRequest asked) {
+    asked.nothing();
+    var page =
+        """
+        <!doctype html>
+        <html lang="en">
+        <meta charset="utf-8">
+        <title>Kintsugi</title>
+        <h1>Kintsugi %s</h1>
+        <p>Self-healing object storage. This port serves its REST interface.</p>
+        <ul>
+        <li><a href="/status/health">how it is</a></li>
+        <li><a href="/api/v1/standing">how safe each bucket is</a></li>
+        <li><a href="/api/v1/origins">origins</a></li>
+        <li><a href="/admin/scan">scans</a> and <a href="/admin/heal">heals</a></li>
+        <li><a href="/metrics/prometheus">metrics</a></li>
+        <li><a href="/openapi.json">the whole interface</a></li>
+        </ul>
+        </html>
+        """
+            .formatted(version);
+    return Future.succeededFuture(RestResponse.text("text/html; charset=utf-8", page));
+  }
+}

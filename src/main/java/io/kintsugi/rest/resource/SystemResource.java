@@ -1,0 +1,97 @@
+package io.kintsugi.rest.resource;
+
+import io.kintsugi.contract.PolicyContract;
+import io.kintsugi.contract.PolicyContract.Policies;
+import io.kintsugi.contract.PolicyContract.StartSystem;
+import io.kintsugi.contract.PolicyContract.StopSystem;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.rest.support.ApiEnumValues;
+import io.kintsugi.rest.support.RestRequest;
+import io.kintsugi.rest.support.RestResponse;
+import io.kintsugi.rest.support.RestRoute;
+import io.kintsugi.web.JsonFieldReader;
+import io.kintsugi.web.ResponseEnvelope;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/// Starting and stopping what scans and heals.
+public final class SystemResource {
+  /// Settings that the policies know by another name than this call.
+  private static final Map<String, String> HERE =
+      Map.of(
+          "default_scan_mode", "scanner.default_scan_mode",
+          "default_scan_interval", "scanner.scan_interval");
+
+  private final RuntimeEnvironment env;
+
+  public SystemResource(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  public List<RestRoute> routes() {
+    return List.of(
+        RestRoute.post("/admin/system/start", this::start),
+        RestRoute.post("/admin/system/stop", this::stop));
+  }
+
+  private Future<RestResponse> start(RestRequest asked) {
+    var request = asked.body(SystemResource::readStart);
+    return env.bus()
+        .request(PolicyContract.START_SYSTEM, request)
+        .recover(cause -> Future.failedFuture(inOurWords(KintsugiException.from(cause))))
+        .map(SystemResource::state);
+  }
+
+  private static StartSystem readStart(JsonFieldReader body) {
+    var coordinator = body.object("coordinator");
+    var scanner = body.object("scanner");
+    var heal = body.object("heal");
+    return new StartSystem(
+        count(coordinator, "event_buffer_size"),
+        count(coordinator, "max_concurrent_operations"),
+        scanner == null ? null : scanner.choice("default_scan_mode", ApiEnumValues.SCAN_MODES),
+        scanner == null ? null : scanner.durationMillis("scan_interval"),
+        count(heal, "max_workers"),
+        count(heal, "queue_capacity"));
+  }
+
+  private static @Nullable Integer count(@Nullable JsonFieldReader fields, String name) {
+    return fields == null ? null : fields.wholeInt(name, 1, Integer.MAX_VALUE);
+  }
+
+  private static KintsugiException inOurWords(KintsugiException failure) {
+    if (failure.details().keySet().stream().noneMatch(HERE::containsKey)) {
+      return failure;
+    }
+    var details = new TreeMap<String, String>();
+    failure.details().forEach((name, text) -> details.put(HERE.getOrDefault(name, name), text));
+    var text = failure.text();
+    for (var entry : HERE.entrySet()) {
+      if (text.startsWith(entry.getKey() + " ")) {
+        text = entry.getValue() + text.substring(entry.getKey().length());
+      }
+    }
+    return new KintsugiException(failure.code(), text, details);
+  }
+
+  private Future<RestResponse> stop(RestRequest asked) {
+    asked.nothing();
+    return env.bus()
+        .request(PolicyContract.STOP_SYSTEM, new StopSystem())
+        .map(SystemResource::state);
+  }
+
+  private static RestResponse state(Policies policies) {
+    var system = policies.system();
+    return RestResponse.data(
+        new JsonObject()
+            .put("system_id", system.systemId())
+            .put("status", system.status())
+            .put("started_at", ResponseEnvelope.time(system.startedAt())));
+  }
+}

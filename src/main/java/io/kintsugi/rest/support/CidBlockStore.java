@@ -1,0 +1,266 @@
+package io.kintsugi.rest.support;
+
+import io.kintsugi.contract.ObjectContract;
+import io.kintsugi.contract.ObjectContract.GetObject;
+import io.kintsugi.contract.ObjectContract.PutObject;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.CountObjects;
+import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.stream.ByteStreamSource;
+import io.kintsugi.core.stream.StreamTransport;
+import io.kintsugi.core.stream.ZeroCopyBuffers;
+import io.kintsugi.format.Cid;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.buffer.Buffer;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/// Blocks that are named by what they hold. Each is an object of a bucket of the system's own, so
+/// it is coded, scanned and healed like any other.
+public final class CidBlockStore {
+  private static final String BUCKET = ".blocks";
+
+  /// A block that is stored.
+  ///
+  /// @param created false if it was there already, and sound
+  public record Put(Cid cid, long sizeBytes, boolean created, List<String> backends) {}
+
+  /// A block as it is told.
+  ///
+  /// @param backends origins that hold shards of it, ascending
+  public record Known(Cid cid, long sizeBytes, List<String> backends) {
+    public Known {
+      backends = List.copyOf(backends);
+    }
+  }
+
+  /// A block with its bytes, which are those that its name promises.
+  ///
+  /// @param copied when the copy was made that stands in for its shards; null: they were read
+  public record Held(Known known, Buffer bytes, @Nullable Instant copied) {}
+
+  /// @param nextAfter what to begin behind for the next page; null if this was the last
+  public record Page(List<Known> blocks, @Nullable String nextAfter) {
+    public Page {
+      blocks = List.copyOf(blocks);
+    }
+  }
+
+  private final RuntimeEnvironment env;
+
+  public CidBlockStore(RuntimeEnvironment env) {
+    this.env = env;
+  }
+
+  public Future<Cid> name(Buffer bytes) {
+    var content = ZeroCopyBuffers.view(bytes);
+    return env.compute(() -> Cid.of(content));
+  }
+
+  /// Stores a block unless it is there. What is there is read first: an answer means that the block
+  /// can be had, and a block that was lost is whole again once somebody puts it anew. A copy in a
+  /// cache is none that is stored.
+  public Future<Put> put(Cid cid, Buffer bytes) {
+    return get(cid)
+        .map(held -> held.copied() == null ? Optional.of(held.known()) : Optional.<Known>empty())
+        .recover(cause ->
+            isReplaceable(KintsugiException.from(cause))
+                ? Future.succeededFuture(Optional.empty())
+                : Future.failedFuture(cause))
+        .compose(stored ->
+            stored
+                .map(known -> Future.succeededFuture(put(known, false)))
+                .orElseGet(() ->
+                    write(cid, bytes).compose(_ -> find(cid)).map(known -> put(known, true))));
+  }
+
+  private static Put put(Known known, boolean created) {
+    return new Put(known.cid(), known.sizeBytes(), created, known.backends());
+  }
+
+  /// Not there, or not to be read: both are mended by writing it.
+  private static boolean isReplaceable(KintsugiException failure) {
+    return failure.is(FailureCode.NOT_FOUND)
+        || failure.is(FailureCode.CORRUPT)
+        || failure.is(FailureCode.UNAVAILABLE);
+  }
+
+  private Future<ObjectContract.Stored> write(Cid cid, Buffer bytes) {
+    return send(cid, bytes)
+        .recover(cause ->
+            isNoBucket(cause)
+                ? create().compose(_ -> send(cid, bytes))
+                : Future.failedFuture(cause));
+  }
+
+  private static boolean isNoBucket(Throwable cause) {
+    var failure = KintsugiException.from(cause);
+    return failure.is(FailureCode.NOT_FOUND) && "bucket".equals(failure.detail("what"));
+  }
+
+  private Future<?> create() {
+    return env.bus()
+        .request(CatalogContract.CREATE_BUCKET, new CreateBucket(BUCKET, null, null, null))
+        .mapEmpty()
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureCode.CONFLICT)
+                ? Future.succeededFuture()
+                : Future.failedFuture(cause));
+  }
+
+  private Future<ObjectContract.Stored> send(Cid cid, Buffer bytes) {
+    var sink = env.streams().offer();
+    var request =
+        new PutObject(
+            BUCKET,
+            cid.text(),
+            bytes.length(),
+            "application/vnd.ipld.raw",
+            Map.of(),
+            Map.of(),
+            WritePrecondition.NONE,
+            sink.offer());
+    var stored = env.bus().requestWithBody(sink, ObjectContract.PUT_OBJECT, request);
+    if (bytes.length() > 0) {
+      // Whole, and so few that nothing is lost by not waiting for room.
+      sink.write(bytes);
+    }
+    sink.end();
+    return stored;
+  }
+
+  /// The block, read and held against its name.
+  public Future<Held> get(Cid cid) {
+    return find(cid)
+        .compose(known ->
+            read(known)
+                .compose(held ->
+                    name(held.bytes())
+                        .compose(found ->
+                            found.equals(cid)
+                                ? Future.succeededFuture(held)
+                                : Future.failedFuture(notItself(cid, found)))));
+  }
+
+  private static KintsugiException notItself(Cid cid, Cid found) {
+    return new KintsugiException(
+        FailureCode.CORRUPT,
+        "what is stored as this block is another one",
+        Map.of("cid", cid.text(), "found", found.text(), "hint", "put the block again"));
+  }
+
+  private Future<Held> read(Known known) {
+    var cid = known.cid();
+    var source = env.streams().await(StreamTransport.OBJECT_WINDOW_BYTES);
+    source.pause();
+    var request = new GetObject(BUCKET, cid.text(), null, null, null, null, source.ticket());
+    return env.bus()
+        .request(ObjectContract.GET_OBJECT, request)
+        .onFailure(cause -> source.cancel(KintsugiException.from(cause)))
+        .compose(reading -> all(source).map(bytes -> new Held(known, bytes, reading.copied())))
+        .recover(cause -> Future.failedFuture(absent(cid, cause)));
+  }
+
+  private static Future<Buffer> all(ByteStreamSource source) {
+    var all = Buffer.buffer();
+    Promise<Buffer> whole = Promise.promise();
+    source.exceptionHandler(whole::tryFail);
+    source.endHandler(_ -> whole.tryComplete(all));
+    source.handler(all::appendBuffer);
+    source.resume();
+    return whole.future();
+  }
+
+  /// What is known of a block without reading it.
+  public Future<Known> find(Cid cid) {
+    return env.bus()
+        .request(CatalogContract.FIND_OBJECT, new FindObject(BUCKET, cid.text(), null))
+        .map(entry -> known(cid, entry))
+        .recover(cause -> Future.failedFuture(absent(cid, cause)));
+  }
+
+  private static Known known(Cid cid, ObjectEntry entry) {
+    var backends =
+        entry.segments().stream()
+            .flatMap(segment -> segment.locations().stream())
+            .filter(ShardLocation::landed)
+            .map(ShardLocation::originId)
+            .distinct()
+            .sorted()
+            .toList();
+    return new Known(cid, entry.info().sizeBytes(), backends);
+  }
+
+  /// Whether bucket or key is missing is no matter of clients.
+  private static Throwable absent(Cid cid, Throwable cause) {
+    return KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
+        ? KintsugiException.of(
+            FailureCode.NOT_FOUND, "there is no block " + cid.text(), "what", "block")
+        : cause;
+  }
+
+  /// Whether there was such a block.
+  public Future<Boolean> delete(Cid cid) {
+    var key = new DeleteKey(cid.text(), null, WritePrecondition.NONE);
+    return env.bus()
+        .request(CatalogContract.DELETE_OBJECTS, new DeleteObjects(BUCKET, List.of(key)))
+        .compose(deleted -> {
+          var told = deleted.keys().getFirst();
+          var code = told.failedCode();
+          return code == null
+              ? Future.succeededFuture(told.existed())
+              : Future.<Boolean>failedFuture(
+                  KintsugiException.of(FailureCode.valueOf(code), "the block was not deleted"));
+        })
+        .recover(cause ->
+            isNoBucket(cause) ? Future.succeededFuture(false) : Future.failedFuture(cause));
+  }
+
+  public Future<Page> list(@Nullable String after, int max) {
+    var request = new ListObjects(BUCKET, "", null, after, max);
+    return env.bus()
+        .request(CatalogContract.LIST_OBJECTS, request)
+        .compose(page ->
+            Future.all(page.objects().stream().map(object -> known(object.key())).toList())
+                .map(found ->
+                    new Page(
+                        found.<Optional<Known>>list().stream().flatMap(Optional::stream).toList(),
+                        page.nextAfter())))
+        .recover(cause ->
+            isNoBucket(cause)
+                ? Future.succeededFuture(new Page(List.of(), null))
+                : Future.failedFuture(cause));
+  }
+
+  /// Nothing if it was deleted since it was listed.
+  private Future<Optional<Known>> known(String key) {
+    return find(Cid.parse(key))
+        .map(Optional::of)
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
+                ? Future.succeededFuture(Optional.empty())
+                : Future.failedFuture(cause));
+  }
+
+  public Future<Long> count() {
+    return env.bus()
+        .request(CatalogContract.COUNT_OBJECTS, new CountObjects(BUCKET))
+        .map(CatalogContract.ObjectCount::objects)
+        .recover(
+            cause -> isNoBucket(cause) ? Future.succeededFuture(0L) : Future.failedFuture(cause));
+  }
+}

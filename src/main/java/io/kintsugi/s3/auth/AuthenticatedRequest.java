@@ -1,0 +1,39 @@
+package io.kintsugi.s3.auth;
+
+import io.kintsugi.s3.protocol.Digests;
+import io.kintsugi.s3.protocol.S3ErrorCode;
+import io.kintsugi.s3.protocol.S3GatewayException;
+import io.kintsugi.s3.protocol.S3RequestHead;
+import java.time.Instant;
+import org.jspecify.annotations.Nullable;
+
+/// A request whose signature holds.
+///
+/// @param head with the headers that a presigned URL carried in its query
+/// @param signer of the chunks of its body, if they are signed
+public record AuthenticatedRequest(
+    S3RequestHead head, PayloadSigningMode payload, @Nullable ChunkSigner signer) {
+  /// Lets a request in, or says why not. Nothing of its body has been read by then.
+  public static AuthenticatedRequest of(
+      S3RequestHead head, S3Credentials credentials, String region, Instant now) {
+    var signature = SigV4Signature.parse(head);
+    if (!Digests.same(credentials.accessKey(), signature.accessKey())) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_ACCESS_KEY_ID,
+          S3ErrorCode.INVALID_ACCESS_KEY_ID.sentence(),
+          "AWSAccessKeyId",
+          signature.accessKey());
+    }
+    signature.checkRegion(region);
+    signature.checkTime(now);
+    var payload = PayloadSigningMode.of(head, signature.presigned());
+    var key = credentials.signingKey(signature.date(), signature.region());
+    signature.checkSignature(head, payload.text(), key);
+    return new AuthenticatedRequest(
+        signature.presigned() ? head.withHoistedHeaders() : head,
+        payload,
+        payload instanceof PayloadSigningMode.Streaming(var signed, _) && signed
+            ? new ChunkSigner(key, signature.stamp(), signature.scope(), signature.signature())
+            : null);
+  }
+}

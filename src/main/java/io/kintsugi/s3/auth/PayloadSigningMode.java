@@ -1,0 +1,94 @@
+package io.kintsugi.s3.auth;
+
+import io.kintsugi.core.Pure;
+import io.kintsugi.s3.protocol.S3ErrorCode;
+import io.kintsugi.s3.protocol.S3GatewayException;
+import io.kintsugi.s3.protocol.S3RequestHead;
+import org.jspecify.annotations.Nullable;
+
+/// How a request says its body is protected: the forms of `x-amz-content-sha256`.
+@Pure
+public sealed interface PayloadSigningMode {
+  /// The text as it stands in the canonical request.
+  String text();
+
+  record Hashed(String sha256Hex) implements PayloadSigningMode {
+    @Override
+    public String text() {
+      return sha256Hex;
+    }
+  }
+
+  record Unsigned() implements PayloadSigningMode {
+    @Override
+    public String text() {
+      return "UNSIGNED-PAYLOAD";
+    }
+  }
+
+  record Streaming(boolean signed, boolean trailer) implements PayloadSigningMode {
+    @Override
+    public String text() {
+      return (signed ? "STREAMING-AWS4-HMAC-SHA256-PAYLOAD" : "STREAMING-UNSIGNED-PAYLOAD")
+          + (trailer ? "-TRAILER" : "");
+    }
+  }
+
+  static PayloadSigningMode of(S3RequestHead head, boolean presigned) {
+    var text = head.header("x-amz-content-sha256");
+    if (text == null && presigned) {
+      text = head.param("X-Amz-Content-Sha256");
+    }
+    return text == null ? unsaid(presigned) : parse(text);
+  }
+
+  private static PayloadSigningMode unsaid(boolean presigned) {
+    if (presigned) {
+      return new Unsigned();
+    }
+    throw S3GatewayException.of(
+        S3ErrorCode.INVALID_REQUEST,
+        "Missing required header for this request: x-amz-content-sha256");
+  }
+
+  private static PayloadSigningMode parse(String text) {
+    return switch (text) {
+      case "UNSIGNED-PAYLOAD" -> new Unsigned();
+      case "STREAMING-AWS4-HMAC-SHA256-PAYLOAD" -> new Streaming(true, false);
+      case "STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER" -> new Streaming(true, true);
+      case "STREAMING-UNSIGNED-PAYLOAD-TRAILER" -> new Streaming(false, true);
+      default -> {
+        if (text.matches("[0-9a-f]{64}")) {
+          yield new Hashed(text);
+        }
+        throw text.startsWith("STREAMING-")
+            ? S3GatewayException.of(
+                S3ErrorCode.NOT_IMPLEMENTED, "This form of body is not implemented.")
+            : S3GatewayException.of(
+                S3ErrorCode.INVALID_ARGUMENT,
+                "x-amz-content-sha256 must be UNSIGNED-PAYLOAD, a STREAMING- form, or a valid"
+                    + " sha256 value.");
+      }
+    };
+  }
+
+  /// How many bytes of payload a request announces, or null if it does not say.
+  static @Nullable Long lengthBytes(S3RequestHead head, PayloadSigningMode payload) {
+    var decoded = head.header("x-amz-decoded-content-length");
+    if (payload instanceof Streaming || head.header("content-length") == null) {
+      return length(decoded);
+    }
+    return length(head.header("content-length"));
+  }
+
+  static @Nullable Long length(@Nullable String text) {
+    if (text == null) {
+      return null;
+    }
+    if (text.isEmpty() || text.length() > 18 || !text.chars().allMatch(Character::isDigit)) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_ARGUMENT, "A length must be a number that is not negative.");
+    }
+    return Long.parseLong(text);
+  }
+}

@@ -1,0 +1,102 @@
+package io.kintsugi.s3.federation;
+
+import io.kintsugi.contract.ObjectContract;
+import io.kintsugi.contract.TreeContract;
+import io.kintsugi.contract.TreeContract.Entry;
+import io.kintsugi.contract.TreeContract.FindEntry;
+import io.kintsugi.contract.TreeContract.ReadEntry;
+import io.kintsugi.contract.TreeContract.Silent;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.s3.handler.ObjectSource;
+import io.kintsugi.s3.http.S3Exchange;
+import io.kintsugi.s3.protocol.HttpHeaderFormat;
+import io.kintsugi.s3.protocol.S3ErrorCode;
+import io.kintsugi.s3.protocol.S3GatewayException;
+import io.kintsugi.s3.protocol.S3Operation;
+import io.vertx.core.Future;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Files of a federated bucket, as objects. Their ETags stand for their versions.
+record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
+  /// Whether every origin of the bucket has told what it has.
+  static final String COMPLETE = "x-kintsugi-complete";
+
+  /// Nobody can tell how it is now: when it was last seen so.
+  static final String AS_OF = "x-kintsugi-as-of";
+
+  /// The origins that have not.
+  static final String SILENT = "x-kintsugi-silent-origins";
+
+  @Override
+  public Future<CatalogContract.ObjectHead> head(S3Exchange exchange, S3Operation.GetObject get) {
+    requireNoVersion(get.versionId());
+    return env.bus()
+        .request(TreeContract.FIND_ENTRY, new FindEntry(get.bucket(), get.key()))
+        .map(found -> {
+          announce(exchange, found.silent());
+          exchange.announce(
+              AS_OF, found.asOf() == null ? null : HttpHeaderFormat.date(found.asOf()));
+          var entry = found.entry();
+          return new CatalogContract.ObjectHead(
+              get.bucket(), get.key(), entry.etag(), info(entry), List.of(), null);
+        });
+  }
+
+  @Override
+  public Future<ObjectContract.Reading> open(
+      S3Exchange exchange, ObjectContract.GetObject request) {
+    requireNoVersion(request.versionId());
+    return env.bus()
+        .request(
+            TreeContract.READ_ENTRY,
+            new ReadEntry(
+                request.bucket(),
+                request.key(),
+                request.first(),
+                request.last(),
+                request.suffixBytes(),
+                request.into()))
+        .map(opened -> {
+          announce(exchange, opened.silent());
+          exchange.announce("x-kintsugi-served-from", opened.servedFrom());
+          var entry = opened.entry();
+          return new ObjectContract.Reading(
+              entry.etag(),
+              info(entry),
+              opened.offset(),
+              opened.lengthBytes(),
+              null,
+              opened.asOf());
+        });
+  }
+
+  static void requireNoVersion(@Nullable String versionId) {
+    if (versionId != null && !versionId.equals("null")) {
+      throw S3GatewayException.of(S3ErrorCode.NO_SUCH_VERSION);
+    }
+  }
+
+  static void announce(S3Exchange exchange, List<Silent> silent) {
+    exchange.announce(COMPLETE, Boolean.toString(silent.isEmpty()));
+    exchange.announce(
+        SILENT,
+        silent.isEmpty()
+            ? null
+            : silent.stream().map(Silent::originId).collect(Collectors.joining(",")));
+  }
+
+  static ObjectInfo info(Entry entry) {
+    return new ObjectInfo(
+        entry.stamp().sizeBytes(),
+        entry.etag(),
+        null,
+        Map.of(),
+        Map.of(),
+        entry.stamp().modified());
+  }
+}

@@ -1,0 +1,139 @@
+package io.kintsugi.s3.handler;
+
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.s3.federation.FederatedBucketCache;
+import io.kintsugi.s3.http.BufferedRequestBody;
+import io.kintsugi.s3.http.S3Exchange;
+import io.kintsugi.s3.http.S3RequestContext;
+import io.kintsugi.s3.protocol.ListResponseWriter;
+import io.kintsugi.s3.protocol.S3ErrorCode;
+import io.kintsugi.s3.protocol.S3GatewayException;
+import io.kintsugi.s3.protocol.S3Operation;
+import io.kintsugi.s3.protocol.XmlRequestParser;
+import io.kintsugi.s3.protocol.XmlWriter;
+import io.vertx.core.Future;
+import java.util.Map;
+
+/// Buckets themselves: made, found, listed, removed, and asked what they can do.
+public final class BucketHandlers {
+  private static final int DOCUMENT_BYTES_MAX = 64 * 1024;
+  private static final String DEFAULT_REGION = "us-east-1";
+
+  private final RuntimeEnvironment env;
+  private final String region;
+  private final FederatedBucketCache mounts;
+
+  public BucketHandlers(RuntimeEnvironment env, String region, FederatedBucketCache mounts) {
+    this.env = env;
+    this.region = region;
+    this.mounts = mounts;
+  }
+
+  public Future<Void> list(S3RequestContext requested) {
+    return env.bus()
+        .request(CatalogContract.LIST_BUCKETS, new CatalogContract.ListBuckets())
+        .onSuccess(found -> {
+          var xml = XmlWriter.document("ListAllMyBucketsResult");
+          ListResponseWriter.owner(xml, "Owner");
+          xml.open("Buckets");
+          var made = mounts.all();
+          for (var bucket : found.buckets()) {
+            // The system's own begin with a dot: no S3 client could name them.
+            if (!bucket.name().startsWith(".")) {
+              made.put(bucket.name(), bucket.created());
+            }
+          }
+          made.forEach((name, created) ->
+              xml.open("Bucket").put("Name", name).put("CreationDate", created).close());
+          requested.exchange().answer(200, xml);
+        })
+        .mapEmpty();
+  }
+
+  public Future<Void> create(S3RequestContext requested, S3Operation.CreateBucket create) {
+    if ("true".equalsIgnoreCase(requested.head().header("x-amz-bucket-object-lock-enabled"))) {
+      throw S3GatewayException.of(S3ErrorCode.NOT_IMPLEMENTED, "Object Lock is not implemented.");
+    }
+    return BufferedRequestBody.read(env, requested, DOCUMENT_BYTES_MAX, true)
+        .compose(document ->
+            env.bus()
+                .request(
+                    CatalogContract.CREATE_BUCKET,
+                    new CatalogContract.CreateBucket(
+                        create.bucket(), null, null, XmlRequestParser.location(document))))
+        .onSuccess(_ -> requested.exchange().answer(200, Map.of("Location", "/" + create.bucket())))
+        .mapEmpty();
+  }
+
+  public Future<Void> head(S3RequestContext requested, String bucket) {
+    return find(bucket)
+        .onSuccess(_ -> requested.exchange().answer(200, Map.of("x-amz-bucket-region", region)))
+        .mapEmpty();
+  }
+
+  public Future<Void> location(S3RequestContext requested, String bucket) {
+    return find(bucket)
+        .onSuccess(_ -> requested.exchange().answer(200, locationXml(region)))
+        .mapEmpty();
+  }
+
+  public static XmlWriter locationXml(String region) {
+    var xml = XmlWriter.document("LocationConstraint");
+    return region.equals(DEFAULT_REGION) ? xml : xml.text(region);
+  }
+
+  public Future<Void> delete(S3RequestContext requested, String bucket) {
+    return env.bus()
+        .request(CatalogContract.DELETE_BUCKET, new CatalogContract.DeleteBucket(bucket))
+        .onSuccess(_ -> requested.exchange().answer(204))
+        .mapEmpty();
+  }
+
+  public Future<Void> setting(S3RequestContext requested, S3Operation.GetBucketSetting get) {
+    return find(get.bucket())
+        .onSuccess(_ -> answer(requested.exchange(), get.setting(), false))
+        .mapEmpty();
+  }
+
+  /// An object has no tags, so taking them off is done already.
+  public Future<Void> deleteTagging(
+      S3RequestContext requested, S3Operation.DeleteObjectTagging delete) {
+    return env.bus()
+        .request(
+            CatalogContract.HEAD_OBJECT,
+            new CatalogContract.HeadObject(delete.bucket(), delete.key(), delete.versionId()))
+        .onSuccess(_ -> requested.exchange().answer(204))
+        .mapEmpty();
+  }
+
+  private Future<CatalogContract.Bucket> find(String bucket) {
+    return env.bus().request(CatalogContract.GET_BUCKET, new CatalogContract.GetBucket(bucket));
+  }
+
+  public static void answer(S3Exchange exchange, S3Operation.Setting setting, boolean ofObject) {
+    if (setting == S3Operation.Setting.TAGGING && ofObject) {
+      exchange.answer(200, XmlWriter.document("Tagging").open("TagSet").close());
+      return;
+    }
+    var document = setting.document();
+    var absence = setting.absence();
+    if (document == null) {
+      exchange.fail(S3GatewayException.of(absence == null ? S3ErrorCode.NOT_IMPLEMENTED : absence));
+      return;
+    }
+    var xml = XmlWriter.document(document);
+    switch (setting) {
+      case ACL -> acl(xml);
+      case REQUEST_PAYMENT -> xml.put("Payer", "BucketOwner");
+      default -> {}
+    }
+    exchange.answer(200, xml);
+  }
+
+  private static void acl(XmlWriter xml) {
+    ListResponseWriter.owner(xml, "Owner");
+    xml.open("AccessControlList").open("Grant").ownerAsGrantee();
+    xml.put("Permission", "FULL_CONTROL").close().close();
+  }
+}

@@ -1,0 +1,25 @@
+package io.kintsugi.s3.handler;
+
+import io.kintsugi.contract.ObjectContract;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.s3.http.S3Exchange;
+import io.kintsugi.s3.protocol.S3Operation;
+import io.vertx.core.Future;
+
+/// Objects that are kept as shards.
+public record ShardedObjectSource(RuntimeEnvironment env) implements ObjectSource {
+  @Override
+  public Future<CatalogContract.ObjectHead> head(S3Exchange exchange, S3Operation.GetObject get) {
+    return env.bus()
+        .request(
+            CatalogContract.HEAD_OBJECT,
+            new CatalogContract.HeadObject(get.bucket(), get.key(), get.versionId()));
+  }
+
+  @Override
+  public Future<ObjectContract.Reading> open(
+      S3Exchange exchange, ObjectContract.GetObject request) {
+    return env.bus().request(ObjectContract.GET_OBJECT, request);
+  }
+}

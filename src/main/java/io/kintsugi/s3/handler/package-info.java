@@ -1,0 +1,5 @@
+/// Describe this package.
+@NullMarked
+package io.kintsugi.s3.handler;
+
+import org.jspecify.annotations.NullMarked;

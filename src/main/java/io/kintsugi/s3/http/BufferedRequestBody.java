@@ -1,0 +1,56 @@
+package io.kintsugi.s3.http;
+
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.s3.protocol.S3ErrorCode;
+import io.kintsugi.s3.protocol.S3GatewayException;
+import io.vertx.core.Future;
+import io.vertx.core.buffer.Buffer;
+
+/// A document that is read whole before anything is done with it.
+public final class BufferedRequestBody implements RequestBodyPump.Target {
+  private final Buffer all = Buffer.buffer();
+
+  private BufferedRequestBody() {}
+
+  /// The body of a request, held against everything that was declared of it.
+  ///
+  /// @param checksumIsOfBody false where x-amz-checksum-* speaks of something else than the body
+  public static Future<byte[]> read(
+      RuntimeEnvironment env, S3RequestContext requested, int bytesMax, boolean checksumIsOfBody) {
+    var head = requested.head();
+    boolean hasBody =
+        head.header("content-length") != null || head.header("transfer-encoding") != null;
+    long length = hasBody ? requested.payloadBytes() : 0;
+    if (length > bytesMax) {
+      throw S3GatewayException.of(
+          S3ErrorCode.MALFORMED_XML, "The document is larger than any valid one.");
+    }
+    var body = new BufferedRequestBody();
+    var checks = requested.checks(length, checksumIsOfBody);
+    var pump = new RequestBodyPump(env, requested.exchange(), checks, body);
+    requested
+        .exchange()
+        .onGone(() -> pump.stop(S3GatewayException.of(S3ErrorCode.INCOMPLETE_BODY)));
+    return pump.run().map(_ -> body.all.getBytes());
+  }
+
+  @Override
+  public void write(Buffer bytes) {
+    all.appendBuffer(bytes);
+  }
+
+  @Override
+  public boolean isFull() {
+    return false;
+  }
+
+  @Override
+  public boolean hasFailed() {
+    return false;
+  }
+
+  @Override
+  public void onDrain(Runnable task) {
+    task.run();
+  }
+}

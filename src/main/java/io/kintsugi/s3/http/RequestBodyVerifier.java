@@ -1,0 +1,218 @@
+package io.kintsugi.s3.http;
+
+import io.kintsugi.core.Pure;
+import io.kintsugi.s3.auth.ChunkSigner;
+import io.kintsugi.s3.auth.PayloadSigningMode;
+import io.kintsugi.s3.protocol.Digests;
+import io.kintsugi.s3.protocol.RunningChecksum;
+import io.kintsugi.s3.protocol.S3ErrorCode;
+import io.kintsugi.s3.protocol.S3GatewayException;
+import io.kintsugi.s3.protocol.S3RequestHead;
+import java.security.MessageDigest;
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/// Everything that a client declared of a body, held against the bytes as they pass: length, chunk
+/// signatures, SHA-256, MD5 and checksum. Used by one thread at a time.
+@Pure
+public final class RequestBodyVerifier {
+  /// One checksum that the client declared.
+  ///
+  /// @param expected in Base64; null: it comes in the trailer
+  private record Declared(
+      RunningChecksum.Kind kind, RunningChecksum sum, @Nullable String expected) {}
+
+  /// Headers that are named like a checksum and are none.
+  private static final Set<String> NO_SUMS =
+      Set.of("x-amz-checksum-algorithm", "x-amz-checksum-mode", "x-amz-checksum-type");
+
+  private final long lengthBytes;
+  private final PayloadSigningMode payload;
+  private final @Nullable AwsChunkedDecoder chunked;
+  private final @Nullable MessageDigest sha256;
+  private final @Nullable MessageDigest md5;
+  private final byte @Nullable [] expectedMd5;
+  private final @Nullable Declared declared;
+  private long passedBytes;
+
+  private RequestBodyVerifier(
+      S3RequestHead head,
+      PayloadSigningMode payload,
+      @Nullable ChunkSigner signer,
+      long lengthBytes,
+      boolean checksumIsOfBody) {
+    this.lengthBytes = lengthBytes;
+    this.payload = payload;
+    chunked =
+        payload instanceof PayloadSigningMode.Streaming(var signed, var trailer)
+            ? new AwsChunkedDecoder(signed ? signer : null, trailer, lengthBytes)
+            : null;
+    sha256 = payload instanceof PayloadSigningMode.Hashed ? Digests.of("SHA-256") : null;
+    expectedMd5 = md5(head);
+    md5 = expectedMd5 == null ? null : Digests.of("MD5");
+    declared = checksumIsOfBody ? declared(head, payload) : null;
+  }
+
+  /// The checks for one body.
+  ///
+  /// @param checksumIsOfBody false where x-amz-checksum-* speaks of something else than the body
+  static RequestBodyVerifier of(
+      S3RequestHead head,
+      PayloadSigningMode payload,
+      @Nullable ChunkSigner signer,
+      long lengthBytes,
+      boolean checksumIsOfBody) {
+    var encoding = head.header("content-encoding");
+    if (encoding != null
+        && encoding.toLowerCase(Locale.ROOT).contains("aws-chunked")
+        && !(payload instanceof PayloadSigningMode.Streaming)) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_REQUEST,
+          "Content-Encoding aws-chunked needs a STREAMING- form of x-amz-content-sha256.");
+    }
+    return new RequestBodyVerifier(head, payload, signer, lengthBytes, checksumIsOfBody);
+  }
+
+  /// Moves the payload within the first `length` bytes to their front and tells how much it is.
+  int feed(byte[] bytes, int length) {
+    int kept = chunked == null ? length : chunked.decode(bytes, length);
+    passedBytes += kept;
+    if (passedBytes > lengthBytes) {
+      throw S3GatewayException.of(S3ErrorCode.INCOMPLETE_BODY);
+    }
+    if (sha256 != null) {
+      sha256.update(bytes, 0, kept);
+    }
+    if (md5 != null) {
+      md5.update(bytes, 0, kept);
+    }
+    if (declared != null) {
+      declared.sum().update(bytes, 0, kept);
+    }
+    return kept;
+  }
+
+  /// Fails unless everything that was declared holds.
+  ///
+  /// @return the headers with which the answer says what was verified
+  Map<String, String> finish() {
+    var trailer = chunked == null ? Map.<String, String>of() : chunked.finish();
+    if (passedBytes != lengthBytes) {
+      throw S3GatewayException.of(S3ErrorCode.INCOMPLETE_BODY);
+    }
+    if (sha256 != null && payload instanceof PayloadSigningMode.Hashed(var expected)) {
+      var actual = HexFormat.of().formatHex(sha256.digest());
+      if (!Digests.same(actual, expected)) {
+        throw new S3GatewayException(
+            S3ErrorCode.SHA256_MISMATCH,
+            S3ErrorCode.SHA256_MISMATCH.sentence(),
+            Map.of("ClientComputedContentSHA256", expected, "S3ComputedContentSHA256", actual));
+      }
+    }
+    if (md5 != null && !Arrays.equals(md5.digest(), expectedMd5)) {
+      throw S3GatewayException.of(
+          S3ErrorCode.BAD_DIGEST, "The Content-MD5 you specified did not match what was received.");
+    }
+    return declared == null ? Map.of() : checksum(declared, trailer);
+  }
+
+  private static Map<String, String> checksum(Declared declared, Map<String, String> trailer) {
+    var header = declared.kind().header();
+    var expected = declared.expected();
+    if (expected == null) {
+      var value = trailer.get(header);
+      if (value == null) {
+        throw S3GatewayException.of(S3ErrorCode.MALFORMED_TRAILER);
+      }
+      expected = base64(value, header, declared.kind().widthBytes());
+    }
+    var actual = Base64.getEncoder().encodeToString(declared.sum().value());
+    if (!Digests.same(actual, expected)) {
+      throw S3GatewayException.of(
+          S3ErrorCode.BAD_DIGEST,
+          "The " + declared.kind() + " you specified did not match the calculated checksum.");
+    }
+    return Map.of(header, actual);
+  }
+
+  private static byte @Nullable [] md5(S3RequestHead head) {
+    var text = head.header("content-md5");
+    if (text == null) {
+      return null;
+    }
+    var bytes = decoded(text);
+    if (bytes == null || bytes.length != 16) {
+      throw S3GatewayException.of(S3ErrorCode.INVALID_DIGEST);
+    }
+    return bytes;
+  }
+
+  /// The checksums that the head of a request has for its body, by their headers.
+  public static Map<String, String> sentAhead(S3RequestHead head) {
+    var sums = new HashMap<String, String>();
+    for (var header : head.headers().entrySet()) {
+      var name = header.getKey();
+      if (name.startsWith("x-amz-checksum-") && !NO_SUMS.contains(name)) {
+        var kind = kind(name);
+        sums.put(kind.header(), base64(header.getValue(), name, kind.widthBytes()));
+      }
+    }
+    return sums;
+  }
+
+  private static @Nullable Declared declared(S3RequestHead head, PayloadSigningMode payload) {
+    var found = new EnumMap<RunningChecksum.Kind, Declared>(RunningChecksum.Kind.class);
+    sentAhead(head)
+        .forEach((header, sum) -> {
+          var kind = kind(header);
+          found.put(kind, new Declared(kind, kind.start(), sum));
+        });
+    var trailer = head.header("x-amz-trailer");
+    if (trailer != null
+        && payload instanceof PayloadSigningMode.Streaming(_, var announced)
+        && announced) {
+      var kind = kind(trailer.strip());
+      found.put(kind, new Declared(kind, kind.start(), null));
+    }
+    if (found.size() > 1) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_REQUEST,
+          "Expecting a single x-amz-checksum- header. Multiple checksum types are not allowed.");
+    }
+    return found.isEmpty() ? null : found.values().iterator().next();
+  }
+
+  private static RunningChecksum.Kind kind(String header) {
+    var kind = RunningChecksum.Kind.of(header);
+    if (kind == null) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_REQUEST, "The checksum " + header + " is not supported.");
+    }
+    return kind;
+  }
+
+  /// The same value in its one spelling.
+  private static String base64(String text, String header, int widthBytes) {
+    var bytes = decoded(text);
+    if (bytes == null || bytes.length != widthBytes) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_REQUEST, "Value for " + header + " header is invalid.");
+    }
+    return Base64.getEncoder().encodeToString(bytes);
+  }
+
+  private static byte @Nullable [] decoded(String text) {
+    try {
+      return Base64.getDecoder().decode(text.strip());
+    } catch (IllegalArgumentException e) {
+      return null;
+    }
+  }
+}

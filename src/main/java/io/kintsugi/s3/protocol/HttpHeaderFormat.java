@@ -1,0 +1,51 @@
+package io.kintsugi.s3.protocol;
+
+import io.kintsugi.core.Pure;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.Locale;
+import java.util.regex.Pattern;
+
+/// Text as it stands in HTTP headers.
+@Pure
+public final class HttpHeaderFormat {
+  private static final DateTimeFormatter DATE =
+      DateTimeFormatter.ofPattern("EEE, dd MMM uuuu HH:mm:ss 'GMT'", Locale.ROOT)
+          .withZone(ZoneOffset.UTC);
+
+  private static final Pattern NAME = Pattern.compile("[\\w!#$%&'*+.^`|~-]+");
+
+  private static final char DELETE = 0x7f;
+
+  private HttpHeaderFormat() {}
+
+  public static String date(Instant at) {
+    return DATE.format(at);
+  }
+
+  /// Refuses a parameter of a query that stands for a header, now or in an answer, if none can be
+  /// so.
+  static void requireHeader(S3RequestHead.Param param) {
+    var name = param.name().toLowerCase(Locale.ROOT);
+    if (name.startsWith("x-amz-") || name.startsWith("response-")) {
+      if (!NAME.matcher(name).matches()) {
+        throw S3GatewayException.of(
+            S3ErrorCode.INVALID_ARGUMENT, "No header can have the name " + name + ".");
+      }
+      wire(param.value());
+    }
+  }
+
+  /// One char per byte of UTF-8, as headers are written out.
+  public static String wire(String value) {
+    if (value.chars().anyMatch(c -> (c < ' ' && c != '\t') || c == DELETE)) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_ARGUMENT, "A header value has control characters in it.");
+    }
+    return value.chars().allMatch(c -> c < 0x80)
+        ? value
+        : new String(value.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
+  }
+}

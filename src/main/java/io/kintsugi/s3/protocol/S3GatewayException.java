@@ -1,0 +1,129 @@
+package io.kintsugi.s3.protocol;
+
+import io.kintsugi.core.KintsugiException;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// A refusal in the words of S3: a code that clients know, a sentence, and further XML elements. It
+/// never carries anything that a caller could not already know.
+public final class S3GatewayException extends RuntimeException {
+  /// The element that names the delete marker which was met.
+  public static final String DELETE_MARKER = "DeleteMarkerVersionId";
+
+  private final S3ErrorCode code;
+  private final transient Map<String, String> elements;
+
+  public S3GatewayException(S3ErrorCode code, String message, Map<String, String> elements) {
+    super(message, null, false, false);
+    this.code = code;
+    this.elements = Map.copyOf(elements);
+  }
+
+  public static S3GatewayException of(S3ErrorCode code) {
+    return new S3GatewayException(code, code.sentence(), Map.of());
+  }
+
+  public static S3GatewayException of(S3ErrorCode code, String message) {
+    return new S3GatewayException(code, message, Map.of());
+  }
+
+  public static S3GatewayException of(
+      S3ErrorCode code, String message, String element, String value) {
+    return new S3GatewayException(code, message, Map.of(element, value));
+  }
+
+  public S3ErrorCode code() {
+    return code;
+  }
+
+  public String text() {
+    var message = getMessage();
+    return message == null ? code.sentence() : message;
+  }
+
+  public Map<String, String> elements() {
+    return elements;
+  }
+
+  /// What a client is told of anything that went wrong.
+  public static S3GatewayException from(Throwable cause) {
+    return cause instanceof S3GatewayException error ? error : of(KintsugiException.from(cause));
+  }
+
+  private static S3GatewayException of(KintsugiException failure) {
+    var what = failure.detail("what");
+    return switch (failure.code()) {
+      case NOT_FOUND -> missing(what, failure);
+      case CONFLICT -> conflict(what, failure.text());
+      case PRECONDITION_FAILED -> of(S3ErrorCode.PRECONDITION_FAILED);
+      case INVALID_RANGE -> {
+        var size = failure.detail("size");
+        yield size == null
+            ? of(S3ErrorCode.INVALID_RANGE)
+            : of(
+                S3ErrorCode.INVALID_RANGE,
+                S3ErrorCode.INVALID_RANGE.sentence(),
+                "ActualObjectSize",
+                size);
+      }
+      case INVALID_REQUEST, VALIDATION_ERROR -> invalid(what, failure.text());
+      case AUTH_ERROR -> of(S3ErrorCode.ACCESS_DENIED);
+      case FORBIDDEN -> of(S3ErrorCode.ACCESS_DENIED, failure.text());
+      case UNAVAILABLE ->
+          of(
+              "catalog".equals(what) ? S3ErrorCode.SERVICE_UNAVAILABLE : S3ErrorCode.SLOW_DOWN,
+              failure.text());
+      case QUEUE_FULL, RATE_LIMIT_EXCEEDED -> of(S3ErrorCode.SLOW_DOWN, failure.text());
+      case TIMEOUT -> of(S3ErrorCode.SERVICE_UNAVAILABLE);
+      case CANCELLED -> of(S3ErrorCode.REQUEST_TIMEOUT);
+      case STORAGE_ERROR -> of(S3ErrorCode.INSUFFICIENT_STORAGE, failure.text());
+      case CORRUPT ->
+          of(
+              S3ErrorCode.INTERNAL_ERROR,
+              "The object is damaged beyond what can be repaired now, and damaged bytes are never"
+                  + " served.");
+      case INTERNAL_ERROR -> of(S3ErrorCode.INTERNAL_ERROR);
+    };
+  }
+
+  /// What a delete marker stands for is not there; the marker itself cannot be read.
+  private static S3GatewayException missing(@Nullable String what, KintsugiException failure) {
+    var marker = failure.detail("marker");
+    if (marker == null) {
+      return of(missing(what));
+    }
+    var code =
+        "delete-marker".equals(what) ? S3ErrorCode.METHOD_NOT_ALLOWED : S3ErrorCode.NO_SUCH_KEY;
+    return of(code, code.sentence(), DELETE_MARKER, marker);
+  }
+
+  private static S3ErrorCode missing(@Nullable String what) {
+    return switch (what) {
+      case "bucket" -> S3ErrorCode.NO_SUCH_BUCKET;
+      case "upload" -> S3ErrorCode.NO_SUCH_UPLOAD;
+      case "version" -> S3ErrorCode.NO_SUCH_VERSION;
+      case "part" -> S3ErrorCode.INVALID_PART;
+      case null, default -> S3ErrorCode.NO_SUCH_KEY;
+    };
+  }
+
+  private static S3GatewayException conflict(@Nullable String what, String message) {
+    return switch (what) {
+      case "bucket-not-empty" -> of(S3ErrorCode.BUCKET_NOT_EMPTY);
+      case "bucket" -> of(S3ErrorCode.BUCKET_ALREADY_OWNED_BY_YOU);
+      case "folder-is-file" -> of(S3ErrorCode.PARENT_IS_FILE, message);
+      case "file-is-folder" -> of(S3ErrorCode.KEY_IS_FOLDER, message);
+      case null, default -> of(S3ErrorCode.OPERATION_ABORTED);
+    };
+  }
+
+  private static S3GatewayException invalid(@Nullable String what, String message) {
+    return switch (what) {
+      case "invalid-part" -> of(S3ErrorCode.INVALID_PART);
+      case "invalid-part-order" -> of(S3ErrorCode.INVALID_PART_ORDER);
+      case "entity-too-small" -> of(S3ErrorCode.ENTITY_TOO_SMALL);
+      case "key" -> of(S3ErrorCode.INVALID_ARGUMENT, message);
+      case null, default -> of(S3ErrorCode.INVALID_REQUEST, message);
+    };
+  }
+}

@@ -1,0 +1,5 @@
+/// Describe this package.
+@NullMarked
+package io.kintsugi.scan.task;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,56 @@
+package io.kintsugi.web;
+
+import io.kintsugi.contract.MetricsContract;
+import io.kintsugi.core.RuntimeEnvironment;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+
+/// Counts the requests and bytes of one edge, and tells of them once a second.
+public final class HttpRequestMetrics {
+  private static final Duration PERIOD = Duration.ofSeconds(1);
+  private static final long NANOS_PER_MILLI = 1_000_000;
+
+  /// Anything else a client may invent counts as one.
+  private static final Set<String> METHODS = Set.of("GET", "HEAD", "PUT", "POST", "DELETE");
+
+  private final RuntimeEnvironment env;
+  private final String edge;
+  private Map<String, Long> counts = new HashMap<>();
+
+  /// What did not make a whole millisecond yet: most requests for small objects take less.
+  private final Map<String, Long> restNanos = new HashMap<>();
+
+  public HttpRequestMetrics(RuntimeEnvironment env, String edge) {
+    this.env = env;
+    this.edge = edge;
+    env.every(PERIOD, this::tell);
+  }
+
+  public void request(String method, int status, long nanos) {
+    var label = "{method=\"" + (METHODS.contains(method) ? method : "other") + "\"";
+    add("requests_total" + label + ",status=\"" + status / 100 + "xx\"}", 1);
+    var duration = "request_duration_millis_total" + label + "}";
+    long sum = restNanos.getOrDefault(duration, 0L) + nanos;
+    restNanos.put(duration, sum % NANOS_PER_MILLI);
+    add(duration, sum / NANOS_PER_MILLI);
+  }
+
+  public void bytes(long received, long sent) {
+    add("received_bytes_total", received);
+    add("sent_bytes_total", sent);
+  }
+
+  private void add(String name, long increment) {
+    counts.merge(name, increment, Long::sum);
+  }
+
+  private void tell() {
+    if (!counts.isEmpty()) {
+      var told = counts;
+      counts = new HashMap<>();
+      env.bus().publish(MetricsContract.USAGE, new MetricsContract.Usage(edge, told));
+    }
+  }
+}

@@ -1,0 +1,64 @@
+package io.kintsugi.cache;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.cache.CacheAdmissionPolicy.Reason;
+import io.kintsugi.cache.CacheConfig.Mode;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+
+/// B7: of what a copy is kept.
+class CacheAdmissionPolicyTest {
+  private static final long PLENTY = 1L << 40;
+
+  private static CacheConfig config(Mode mode, long limitBytes) {
+    return new CacheConfig(Path.of("cache"), mode, limitBytes);
+  }
+
+  @Test
+  void nothingIsKeptWhereTheCacheIsOff() {
+    assertThat(
+            CacheAdmissionPolicy.decide(config(Mode.OFF, 1 << 20), 1, true, false, false, PLENTY))
+        .isEqualTo(Reason.OFF);
+    assertThat(CacheAdmissionPolicy.decide(config(Mode.ALL, 0), 0, true, false, false, PLENTY))
+        .isEqualTo(Reason.OFF);
+  }
+
+  @Test
+  void whatLiesOnLocalOriginsAloneIsKeptOnlyWhereAllIs() {
+    assertThat(
+            CacheAdmissionPolicy.decide(
+                config(Mode.REMOTE, 1 << 20), 1, false, false, false, PLENTY))
+        .isEqualTo(Reason.LOCAL);
+    assertThat(
+            CacheAdmissionPolicy.decide(
+                config(Mode.REMOTE, 1 << 20), 1, true, false, false, PLENTY))
+        .isEqualTo(Reason.WANTED);
+    assertThat(
+            CacheAdmissionPolicy.decide(config(Mode.ALL, 1 << 20), 1, false, false, false, PLENTY))
+        .isEqualTo(Reason.WANTED);
+  }
+
+  @Test
+  void oneCopyDoesNotPushOutAllOthers() {
+    var config = config(Mode.ALL, 1 << 20);
+    long largest = (1 << 20) / CacheAdmissionPolicy.LARGEST_SHARE;
+    assertThat(CacheAdmissionPolicy.decide(config, largest, true, false, false, PLENTY))
+        .isEqualTo(Reason.TOO_LARGE);
+    assertThat(CacheAdmissionPolicy.decide(config, largest - 100, true, false, false, PLENTY))
+        .isEqualTo(Reason.WANTED);
+  }
+
+  @Test
+  void aCopyIsMadeOnceAndRoomIsLeftToOthers() {
+    var config = config(Mode.ALL, 1 << 20);
+    assertThat(CacheAdmissionPolicy.decide(config, 1, true, true, false, PLENTY))
+        .isEqualTo(Reason.THERE);
+    assertThat(CacheAdmissionPolicy.decide(config, 1, true, false, true, PLENTY))
+        .isEqualTo(Reason.BUSY);
+    assertThat(
+            CacheAdmissionPolicy.decide(
+                config, 1, true, false, false, CacheAdmissionPolicy.SPARE_BYTES))
+        .isEqualTo(Reason.DISK_FULL);
+  }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.catalog.bucket;
+
+import org.jspecify.annotations.NullMarked;

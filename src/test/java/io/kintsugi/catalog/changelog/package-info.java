@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.catalog.changelog;
+
+import org.jspecify.annotations.NullMarked;

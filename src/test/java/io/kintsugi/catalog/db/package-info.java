@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.catalog.db;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.catalog.gc;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.catalog.heal;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,128 @@
+package io.kintsugi.cli.demo;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.cli.demo.DamagePlan.Kind;
+import io.kintsugi.cli.demo.DamagePlan.Stored;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/// What the demonstration breaks stays within parity, or goes beyond it where it is told to.
+class DamagePlanProperties {
+  private static final int ORIGINS = 8;
+  private static final String EMPTIED = "disk-3";
+
+  static LongStream seeds() {
+    return LongStream.range(0, 50);
+  }
+
+  private static List<Stored> stored(long seed, int count) {
+    var random = new Random(seed);
+    return IntStream.range(0, count).mapToObj(i -> stored(random, "b/object-" + i)).toList();
+  }
+
+  private static Stored stored(Random random, String object) {
+    boolean copies = random.nextBoolean();
+    int k = copies ? 1 : 6;
+    var origins = new ArrayList<>(IntStream.rangeClosed(1, ORIGINS).boxed().toList());
+    Collections.shuffle(origins, random);
+    long blockBytes = copies && random.nextInt(4) == 0 ? 0 : 1_000;
+    int head = copies ? DemoShardFile.HEADER_BYTES : DemoShardFile.BLOCKS_AT;
+    // As many share a moment's packs: objects of one crowd lie behind each other.
+    long at = copies ? 2_048L * random.nextInt(10_000) : 0;
+    var shards =
+        IntStream.range(0, k + 2)
+            .mapToObj(i ->
+                new DemoShardFile(
+                    Path.of(copies ? "packs/" + origins.get(i) : object + "." + i),
+                    "disk-" + origins.get(i),
+                    object,
+                    i,
+                    k,
+                    2,
+                    at,
+                    head + blockBytes + 500,
+                    500,
+                    copies,
+                    object))
+            .toList();
+    return new Stored(object, k, 2, shards);
+  }
+
+  /// Shards of each object that are gone or wrong afterwards.
+  private static Map<String, Integer> losses(List<Stored> stored, DamagePlan damage) {
+    var losses = new HashMap<String, Integer>();
+    for (var object : stored) {
+      losses.put(
+          object.object(),
+          (int) object.shards().stream().filter(s -> s.origin().equals(EMPTIED)).count());
+    }
+    for (var blow : damage.blows()) {
+      assertThat(blow.shard().origin()).isNotEqualTo(EMPTIED);
+      assertThat(blow.kind().fits(blow.shard())).as("%s", blow).isTrue();
+      losses.merge(blow.shard().object(), 1, Integer::sum);
+      if (blow.other() != null) {
+        losses.merge(blow.other().object(), 1, Integer::sum);
+      }
+    }
+    return losses;
+  }
+
+  @ParameterizedTest
+  @MethodSource("seeds")
+  void damageStaysWithinParity(long seed) {
+    var stored = stored(seed, 60);
+    var damage = DamagePlan.plan(stored, EMPTIED, 0, seed);
+    assertThat(damage.lost()).isEmpty();
+    assertThat(losses(stored, damage).values()).allMatch(lost -> lost <= 2);
+    assertThat(damage.counts().keySet()).doesNotContain(Kind.DESTROY).hasSize(10);
+  }
+
+  @ParameterizedTest
+  @MethodSource("seeds")
+  void beyondParityExactlyTheChosenAreLost(long seed) {
+    var stored = stored(seed, 60);
+    var damage = DamagePlan.plan(stored, EMPTIED, 10, seed);
+    assertThat(damage.lost()).hasSize(10).doesNotHaveDuplicates();
+    losses(stored, damage)
+        .forEach((object, lost) ->
+            assertThat(lost > 2).as(object).isEqualTo(damage.lost().contains(object)));
+  }
+
+  /// What lies there twice is left alone, but for what befalls its pack or its origin.
+  @ParameterizedTest
+  @MethodSource("seeds")
+  void whatLiesThereTwiceIsNeitherChosenNorCounted(long seed) {
+    var stored = new ArrayList<>(stored(seed, 60));
+    var once = stored.getFirst();
+    var shards = new ArrayList<>(once.shards());
+    shards.add(shards.getFirst());
+    var twice = new Stored(once.object(), once.k(), once.m(), shards);
+    stored.set(0, twice);
+    var damage = DamagePlan.plan(stored, EMPTIED, 10, seed);
+    assertThat(twice.isWhole()).isTrue();
+    assertThat(damage.lost()).doesNotContain(twice.object());
+    assertThat(damage.hit(stored)).doesNotContain(twice.object());
+    assertThat(DamagePlan.doubtful(stored)).containsExactly(twice.object());
+    assertThat(damage.blows())
+        .filteredOn(blow -> blow.shard().object().equals(twice.object()))
+        .allMatch(blow -> blow.kind() == Kind.DELETE_PACK || blow.kind() == Kind.TRUNCATE_PACK);
+  }
+
+  @ParameterizedTest
+  @MethodSource("seeds")
+  void theSameSeedBreaksTheSame(long seed) {
+    var stored = stored(seed, 30);
+    assertThat(DamagePlan.plan(stored, EMPTIED, 3, seed))
+        .isEqualTo(DamagePlan.plan(stored, EMPTIED, 3, seed));
+  }
+}

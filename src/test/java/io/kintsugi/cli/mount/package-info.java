@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.cli.mount;
+
+import org.jspecify.annotations.NullMarked;

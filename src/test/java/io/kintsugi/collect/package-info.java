@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.collect;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.common;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,22 @@
+package io.kintsugi.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Files that hold secrets.
+class SecretFileTest {
+  @Test
+  void whatWasCopiedBackFromABackupMayBeOpenToOthers(@TempDir Path directory) throws Exception {
+    var key = directory.resolve("cluster.key");
+    assertThat(SecretFile.isOpenToOthers(key)).isFalse();
+    SecretFile.write(key, "secret");
+    assertThat(SecretFile.isOpenToOthers(key)).isFalse();
+    Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r--r--"));
+    assertThat(SecretFile.isOpenToOthers(key)).isTrue();
+  }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.config;
+
+import org.jspecify.annotations.NullMarked;

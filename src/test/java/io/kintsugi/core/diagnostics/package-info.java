@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.core.diagnostics;
+
+import org.jspecify.annotations.NullMarked;

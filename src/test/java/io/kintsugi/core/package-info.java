@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.core;
+
+import org.jspecify.annotations.NullMarked;

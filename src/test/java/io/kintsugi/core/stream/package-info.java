@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.core.stream;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.delta;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,57 @@
+package io.kintsugi.driver.local;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.node.SmallDisks;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Disks that are put in each other's place.
+class LocalDisksIT {
+  private static final int TRIES = 50;
+
+  @TempDir private static Path directory;
+
+  private static String device(Path path) throws Exception {
+    return Files.readAttributes(path, BasicFileAttributes.class).fileKey().toString();
+  }
+
+  @Test
+  @DisplayName("B3: another disk of the same make in the same slot is another identity")
+  void anotherDiskInTheSameSlotIsAnotherIdentity() throws Exception {
+    try (var disks = SmallDisks.mount(directory, 1, 1 << 20);
+        var driver = new LocalDriver(disks.inside(1))) {
+      boolean sameSlot = false;
+      for (int i = 0; i < TRIES && !sameSlot; i++) {
+        var device = device(disks.inside(1));
+        var identity = driver.identity();
+        assertThat(driver.identity()).isEqualTo(identity);
+        assertThat(driver.wasToldAs(device)).isTrue();
+        disks.swap(1);
+        sameSlot = device.equals(device(disks.inside(1)));
+        assertThat(driver.identity()).isNotEqualTo(identity);
+      }
+      assertThat(sameSlot).as("device and inode were the same at least once").isTrue();
+    }
+  }
+
+  @Test
+  void aFileSystemThatTellsTheNumberOfItsDeviceIsKnownByWhatTheMachineCallsIt() throws Exception {
+    var device = (long) Files.getAttribute(Path.of("/dev/null"), "unix:rdev");
+    var pulledOut =
+        Files.createSymbolicLink(directory.resolve("pulled-out"), Path.of("/dev/no-such-device"));
+    assertThat(FileSystemIdentity.name(device, device, directory)).isEmpty();
+    var there = Files.createSymbolicLink(directory.resolve("1234-ABCD"), Path.of("/dev/null"));
+    assertThat(FileSystemIdentity.name(device, device, directory)).contains("1234-ABCD");
+    assertThat(FileSystemIdentity.name(device, device, directory.resolve("none"))).isEmpty();
+    assertThat(FileSystemIdentity.name(255, device, directory)).contains("ff");
+    assertThat(FileSystemIdentity.name(0, device, directory)).isEmpty();
+    assertThat(FileSystemIdentity.name(StatVfs.UNKNOWN, device, directory)).isEmpty();
+    Files.delete(pulledOut);
+    Files.delete(there);
+  }
+}

@@ -1,0 +1,166 @@
+package io.kintsugi.driver.local;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kintsugi.driver.DirectoryWalker;
+import io.kintsugi.driver.DriverConformance;
+import io.kintsugi.driver.DriverError;
+import io.kintsugi.driver.DriverException;
+import io.kintsugi.driver.StorageDriver;
+import io.kintsugi.driver.support.ErrnoMapper;
+import java.net.URI;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class LocalDriverTest extends DriverConformance {
+  @TempDir Path directory;
+
+  @Override
+  public StorageDriver newDriver() {
+    return new LocalDriver(directory.resolve("deep/down/origin"));
+  }
+
+  @Override
+  public Path onDisk() {
+    return directory.resolve("deep/down/origin");
+  }
+
+  @Override
+  public StorageDriver newDriverOfTheSameRoot() {
+    return newDriver();
+  }
+
+  @Override
+  public boolean canAppend() {
+    return true;
+  }
+
+  @Test
+  void anotherFolderAtTheSamePathIsAnotherIdentity() throws Exception {
+    var path = directory.resolve("origin");
+    var driver = new LocalDriver(path);
+    driver.createRoot();
+    var before = driver.identity();
+    Files.move(path, directory.resolve("aside"));
+    driver.createRoot();
+    assertThat(driver.identity()).isNotEqualTo(before);
+  }
+
+  @Test
+  void aFileWhereTheRootShouldBeIsAnErrorAndNoAbsence() throws Exception {
+    var path = Files.createFile(directory.resolve("origin"));
+    assertThatThrownBy(() -> new LocalDriver(path).identity())
+        .isInstanceOfSatisfying(
+            DriverException.class, e -> assertThat(e.fault()).isInstanceOf(DriverError.Io.class));
+  }
+
+  @Test
+  @DisplayName("what takes a file's place, or keeps its bytes, stays its people's, and as private")
+  void whatTakesAFilesPlaceIsAsPrivate() throws Exception {
+    var driver = new LocalDriver(directory);
+    var letter = Files.writeString(directory.resolve("letter"), "dear");
+    boolean root = Files.getAttribute(letter, "unix:uid").equals(0);
+    if (root) {
+      Files.setAttribute(letter, "unix:uid", 1234);
+      Files.setAttribute(letter, "unix:gid", 1235);
+    }
+    Files.setAttribute(letter, "unix:mode", 0600);
+    var before = Files.readAttributes(letter, "unix:mode,uid,gid");
+    try (var file = driver.createAssembling("aside", "letter", 4)) {
+      file.copy(0, 4);
+      file.publish();
+    }
+    assertThat(Files.readAttributes(directory.resolve("aside"), "unix:mode,uid,gid"))
+        .isEqualTo(before);
+    for (boolean pieced : new boolean[] {false, true}) {
+      try (var file =
+          pieced
+              ? driver.createAssembling("letter", null, 0)
+              : driver.createReplacing("letter", 0)) {
+        file.publish();
+      }
+      assertThat(Files.readAttributes(letter, "unix:mode,uid,gid")).isEqualTo(before);
+    }
+  }
+
+  @Test
+  void theWordsOfTheSystemBecomeFaults() {
+    assertThat(ErrnoMapper.byWords("x", "No space left on device"))
+        .isEqualTo(new DriverError.Full("x"));
+    assertThat(ErrnoMapper.byWords("x", "Disk quota exceeded"))
+        .isEqualTo(new DriverError.Full("x"));
+    assertThat(ErrnoMapper.byWords("x", "Read-only file system"))
+        .isEqualTo(new DriverError.ReadOnly("x"));
+    assertThat(ErrnoMapper.byWords("x", "Too many open files"))
+        .isEqualTo(new DriverError.TooManyFiles("x"));
+    assertThat(ErrnoMapper.byWords("x", "Operation not permitted"))
+        .isEqualTo(new DriverError.Denied("x"));
+    assertThat(ErrnoMapper.byWords("x", "Input/output error"))
+        .isEqualTo(new DriverError.Io("x", "Input/output error"));
+  }
+
+  @Test
+  void freeInodesAreToldWhereTheFileSystemCountsThem() throws Exception {
+    var driver = new LocalDriver(directory.resolve("origin"));
+    driver.createRoot();
+    long inodes = driver.space().freeInodes();
+    assertThat(inodes == StatVfs.UNKNOWN || inodes > 0).isTrue();
+  }
+
+  @Test
+  void aNameThatErrsHidesNoOtherAndIsToldAsSuch() throws Exception {
+    var path = Path.of("folder/ill");
+    var told =
+        LocalDirectoryLister.present(
+            path,
+            () -> {
+              throw new FileSystemException("ill", null, "Input/output error");
+            });
+    assertThat(told)
+        .isNotNull()
+        .extracting(StorageDriver.Entry::kind)
+        .isEqualTo(StorageDriver.Kind.UNTOLD);
+    assertThat(
+            LocalDirectoryLister.present(
+                path,
+                () -> {
+                  throw new NoSuchFileException("ill");
+                }))
+        .isNull();
+    assertThatThrownBy(() ->
+            LocalDirectoryLister.present(
+                path,
+                () -> {
+                  throw new FileSystemException("ill", null, "Stale file handle");
+                }))
+        .isInstanceOf(FileSystemException.class);
+  }
+
+  @Test
+  @DisplayName("B2: names of old disks that are no UTF-8 are told apart, read and moved")
+  void namesThatAreNoUtf8() throws Exception {
+    var root = directory.resolve("origin");
+    var driver = new LocalDriver(root);
+    driver.createRoot();
+    var latin1 = root.toUri() + "M%FCller%20%C3%A4/";
+    Files.createDirectory(Path.of(URI.create(latin1)));
+    Files.writeString(Path.of(URI.create(latin1 + "%E8")), "e grave");
+    Files.writeString(Path.of(URI.create(latin1 + "%E9")), "e acute");
+    Files.writeString(root.resolve("\uEFFC"), "a name like any other");
+
+    var found = new DirectoryWalker(driver, "", "").next(100).found();
+    assertThat(found.stream().filter(one -> one.entry().kind() == StorageDriver.Kind.FILE))
+        .extracting(DirectoryWalker.Found::path)
+        .containsExactly("M\uEFFCller ä/\uEFE8", "M\uEFFCller ä/\uEFE9", "\uEFFC");
+    assertThat(driver.readSmall("M\uEFFCller ä/\uEFE9", 10)).asString().isEqualTo("e acute");
+    assertThat(driver.readSmall("\uEFFC", 30)).asString().isEqualTo("a name like any other");
+    driver.move("M\uEFFCller ä/\uEFE9", "é");
+    assertThat(root.resolve("é")).hasContent("e acute");
+  }
+}

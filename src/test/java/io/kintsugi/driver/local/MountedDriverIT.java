@@ -1,0 +1,151 @@
+package io.kintsugi.driver.local;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.driver.DirectoryWalker;
+import io.kintsugi.driver.DriverConformance;
+import io.kintsugi.driver.DriverError;
+import io.kintsugi.driver.DriverException;
+import io.kintsugi.driver.SshServer;
+import io.kintsugi.driver.SshfsMount;
+import io.kintsugi.driver.StorageDriver;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// The whole conformance on a mounted path, by sshfs in the place of NFS, which not each kernel
+/// has; and what becomes of it when the mount hangs or goes (B1).
+class MountedDriverIT extends DriverConformance {
+  private static final AtomicInteger ROOTS = new AtomicInteger();
+
+  @TempDir static Path directory;
+  private static SshServer server;
+  private static SshfsMount mount;
+
+  private String root = "";
+
+  @BeforeAll
+  static void start() throws Exception {
+    server = SshServer.start(Files.createDirectory(directory.resolve("server")));
+    mount = SshfsMount.start(server, directory.resolve("mount"));
+  }
+
+  @AfterAll
+  static void stop() throws Exception {
+    mount.close();
+    server.close();
+  }
+
+  @Override
+  public StorageDriver newDriver() {
+    root = "deep/root" + ROOTS.incrementAndGet();
+    return new MountedDriver(new MountSettings(mount.point().resolve(root), mount.point()));
+  }
+
+  @Override
+  public Path onDisk() {
+    return server.data().resolve(root);
+  }
+
+  @Override
+  public StorageDriver newDriverOfTheSameRoot() {
+    return new MountedDriver(new MountSettings(mount.point().resolve(root), mount.point()));
+  }
+
+  /// The kernel would read and write all of it by way of the mount.
+  @Override
+  public boolean copiesRanges() {
+    return false;
+  }
+
+  @Override
+  public boolean canAppend() {
+    return true;
+  }
+
+  @Test
+  void itDoesNotWatchAndTellsNoTags() throws Exception {
+    driver.createRoot();
+    driver.createSmall("x", new byte[1]);
+    assertThat(driver.watch("", _ -> {})).isNull();
+    assertThat(driver.stat("x").tag()).isNull();
+  }
+
+  @Test
+  void aFolderThatIsNoMountIsNotTakenForOne() throws Exception {
+    var path = Files.createDirectory(directory.resolve("unmounted" + ROOTS.incrementAndGet()));
+    try (var unmounted = new MountedDriver(new MountSettings(path))) {
+      assertFault(DriverError.Disconnected.class, unmounted::identity);
+      assertFault(DriverError.Disconnected.class, unmounted::createRoot);
+      assertFault(DriverError.Disconnected.class, () -> unmounted.createNew("x"));
+      assertFault(DriverError.Disconnected.class, () -> unmounted.list("", "", 10));
+    }
+    assertThat(path).isEmptyDirectory();
+    try (var said = new MountedDriver(new MountSettings(path, null))) {
+      said.createSmall("x", new byte[1]);
+    }
+  }
+
+  @Test
+  @DisplayName("B3: what is mounted again is the same, whatever number the kernel gives it")
+  void whatIsMountedAgainIsTheSame() throws Exception {
+    var point = directory.resolve("again" + ROOTS.incrementAndGet());
+    try (var mounted = new MountedDriver(new MountSettings(point))) {
+      StorageDriver.Identity before;
+      try (var _ = SshfsMount.start(server, point)) {
+        before = mounted.identity();
+      }
+      try (var _ =
+              SshfsMount.start(server, directory.resolve("between" + ROOTS.incrementAndGet()));
+          var _ = SshfsMount.start(server, point)) {
+        assertThat(mounted.identity()).isEqualTo(before);
+      }
+    }
+  }
+
+  @Test
+  void whatGoesToAMountThatIsGoneDoesNotLandOnTheDiskBelow() throws Exception {
+    var point = directory.resolve("brief" + ROOTS.incrementAndGet());
+    try (var brief = SshfsMount.start(server, point);
+        var mounted = new MountedDriver(new MountSettings(point))) {
+      mounted.createSmall("brief", new byte[1]);
+      var walk = new DirectoryWalker(mounted, "", "", 1);
+      assertThat(walk.next(1).end()).isFalse();
+      brief.unmount();
+      assertFault(DriverError.Disconnected.class, () -> mounted.createSmall("y", new byte[1]));
+      assertFault(DriverError.Disconnected.class, () -> walk.next(1000));
+    }
+    assertThat(point).isEmptyDirectory();
+  }
+
+  @Test
+  void aFrozenMountHoldsOnlyWhoAsksItAndGoesOnAfterwards() throws Exception {
+    driver.createRoot();
+    driver.createSmall("x", new byte[10]);
+    mount.process().freeze();
+    var size = new long[1];
+    var asking =
+        Thread.ofPlatform()
+            .start(() -> {
+              try {
+                size[0] = driver.sizeOf("x");
+              } catch (DriverException e) {
+                size[0] = -1;
+              }
+            });
+    try {
+      assertThat(asking.join(Duration.ofMillis(700))).isFalse();
+      assertThat(MountTable.has(mount.point())).isTrue();
+    } finally {
+      mount.process().thaw();
+    }
+    assertThat(asking.join(Duration.ofSeconds(30))).isTrue();
+    assertThat(size[0]).isEqualTo(10);
+  }
+}

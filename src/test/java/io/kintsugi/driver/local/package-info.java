@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.driver.local;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.driver.s3.client;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.driver.sftp;
+
+import org.jspecify.annotations.NullMarked;

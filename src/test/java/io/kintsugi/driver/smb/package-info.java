@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.driver.smb;
+
+import org.jspecify.annotations.NullMarked;

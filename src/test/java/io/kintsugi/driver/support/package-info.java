@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.driver.support;
+
+import org.jspecify.annotations.NullMarked;

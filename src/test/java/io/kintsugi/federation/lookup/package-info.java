@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.federation.lookup;
+
+import org.jspecify.annotations.NullMarked;

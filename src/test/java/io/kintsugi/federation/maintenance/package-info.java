@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.federation.maintenance;
+
+import org.jspecify.annotations.NullMarked;

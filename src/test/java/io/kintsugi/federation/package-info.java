@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.federation;
+
+import org.jspecify.annotations.NullMarked;

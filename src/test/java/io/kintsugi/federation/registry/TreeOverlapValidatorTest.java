@@ -1,0 +1,43 @@
+package io.kintsugi.federation.registry;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.contract.TreeContract.Source;
+import io.kintsugi.contract.TreeContract.Tree;
+import java.time.Instant;
+import java.util.List;
+import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Test;
+
+/// B2: which folders have files in common, and what is said of trees that do.
+class TreeOverlapValidatorTest {
+  private static Tree tree(String name, String origin, String path) {
+    var sources = List.of(new Source(origin, path, 1), new Source(name + "-own", "", 2));
+    return new Tree(name, sources, "priority", Instant.EPOCH, 1, true, 2);
+  }
+
+  private static List<String> told(String path, String otherOrigin, String otherPath) {
+    return TreeOverlapValidator.told(
+        List.of(tree("a", "nas", path), tree("b", otherOrigin, otherPath)));
+  }
+
+  @Test
+  @DisplayName("a folder overlaps itself and what is in it, and no other that begins like it")
+  void foldersOverlapWhatIsInThem() {
+    assertThat(told("photos", "nas", "photos")).hasSize(1);
+    assertThat(told("photos", "nas", "photos/2026")).hasSize(1);
+    assertThat(told("photos/2026/a", "nas", "photos")).hasSize(1);
+    assertThat(told("", "nas", "photos")).hasSize(1);
+    assertThat(told("photos", "nas", "")).hasSize(1);
+    assertThat(told("photos", "nas", "photos2")).isEmpty();
+    assertThat(told("photos/1", "nas", "photos/2")).isEmpty();
+    assertThat(told("photos", "box", "photos")).isEmpty();
+  }
+
+  @Test
+  @DisplayName("trees made before are told with what they share, and what to do")
+  void whatTheyShareIsTold() {
+    assertThat(told("", "nas", "photos").getFirst())
+        .contains("trees a and b", "nas:photos", "switch writes and mirror of one of them off");
+  }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.federation.registry;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.federation.write;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,149 @@
+package io.kintsugi.gc;
+
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Session;
+import io.kintsugi.contract.catalog.CatalogGcContract;
+import io.kintsugi.contract.catalog.CatalogGcContract.MoveRecords;
+import io.kintsugi.contract.catalog.CatalogGcContract.RecordsMoved;
+import io.kintsugi.contract.catalog.CatalogGcContract.SparsePack;
+import io.kintsugi.contract.catalog.CatalogGcContract.SparsePacks;
+import io.kintsugi.contract.catalog.CatalogGcContract.Verdict;
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.DamageReported;
+import io.kintsugi.contract.catalog.CatalogPackContract;
+import io.kintsugi.contract.catalog.CatalogPackContract.RecordRow;
+import io.kintsugi.contract.catalog.CatalogPackContract.RecordRows;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.OriginGcContract;
+import io.kintsugi.contract.origin.OriginGcContract.CopyRecords;
+import io.kintsugi.contract.origin.OriginGcContract.RecordCopied;
+import io.kintsugi.contract.origin.OriginGcContract.RecordsCopied;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.bus.RpcMethod;
+import io.vertx.core.Future;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
+
+/// Packs of origin `a`, of which little lives, as far as a collector can tell.
+final class PlayedPacks {
+  static final String SESSION = "00000000000000cc";
+  static final String NEW_PACK = "packs/00000000000000cc-9";
+
+  /// What lives in them, by pack; rows that were moved are gone from here.
+  final Map<String, List<RecordRow>> live = new ConcurrentHashMap<>();
+
+  /// How the record at an offset is found, if not healthy.
+  final Map<Long, ShardStatus> found = new ConcurrentHashMap<>();
+
+  final List<MoveRecords> moves = new CopyOnWriteArrayList<>();
+  final List<Damage> damages = new CopyOnWriteArrayList<>();
+  final List<Verdict> verdicts = new CopyOnWriteArrayList<>();
+  volatile boolean full;
+
+  /// Whoever copied died before the rows were moved, as far as the rows can tell.
+  volatile boolean refuseMoves;
+
+  /// So many moves are made, but their answer is lost.
+  final AtomicInteger lostResponses = new AtomicInteger();
+
+  private final MessageBus bus;
+  private final List<String> log;
+
+  PlayedPacks(MessageBus bus, List<String> log) {
+    this.bus = bus;
+    this.log = log;
+    answer(CatalogContract.OPEN_SESSION, _ -> new Session(SESSION, 60_000));
+    answer(CatalogContract.RENEW_SESSION, _ -> new Session(SESSION, 60_000));
+    answer(CatalogContract.CLOSE_SESSION, _ -> new EmptyResponse());
+    answer(
+        CatalogGcContract.FIND_SPARSE,
+        request -> {
+          log.add(request.originId() + " sparse? " + request.livePercent());
+          return new SparsePacks(
+              request.originId().equals("a")
+                  ? live.entrySet().stream()
+                      .filter(pack -> !pack.getValue().isEmpty())
+                      .map(pack ->
+                          new SparsePack(pack.getKey(), 1_000_000, 10, pack.getValue().size()))
+                      .toList()
+                  : List.of());
+        });
+    answer(
+        CatalogPackContract.LIST_RECORDS,
+        request -> {
+          var rows =
+              live.getOrDefault(request.pack(), List.of()).stream()
+                  .filter(row -> row.offset() > request.after())
+                  .limit(request.max())
+                  .toList();
+          var next = rows.size() == request.max() ? rows.getLast().offset() : null;
+          return new RecordRows(rows, next, true);
+        });
+    answer(CatalogGcContract.MOVE_RECORDS, this::move);
+    answer(OriginGcContract.COPY_RECORDS.at("a"), this::copy);
+    answer(
+        CatalogGcContract.NOTE_VERDICTS,
+        request -> {
+          verdicts.addAll(request.verdicts());
+          return new EmptyResponse();
+        });
+    answer(
+        CatalogHealContract.REPORT_DAMAGE,
+        request -> {
+          damages.addAll(request.damages());
+          return new DamageReported(request.damages().size());
+        });
+  }
+
+  private <Q extends Record, A extends Record> void answer(
+      RpcMethod<Q, A> call, Function<Q, A> response) {
+    bus.handle(
+        call,
+        request -> {
+          try {
+            return Future.succeededFuture(response.apply(request));
+          } catch (KintsugiException failure) {
+            return Future.failedFuture(failure);
+          }
+        });
+  }
+
+  private RecordsCopied copy(CopyRecords request) {
+    log.add("a copies " + request.records().size());
+    var copied = new ArrayList<RecordCopied>();
+    for (var record : request.records()) {
+      var evidence = found.getOrDefault(record.offset(), ShardStatus.HEALTHY);
+      boolean healthy = evidence == ShardStatus.HEALTHY;
+      var packed =
+          healthy && !full ? new PackLocation(NEW_PACK, record.offset(), record.sizeBytes()) : null;
+      var detail = healthy ? (full ? "STORAGE_ERROR: full" : null) : "flipped";
+      copied.add(new RecordCopied(packed, evidence, false, detail));
+    }
+    return new RecordsCopied(copied, true);
+  }
+
+  private RecordsMoved move(MoveRecords request) {
+    moves.add(request);
+    if (refuseMoves) {
+      throw KintsugiException.of(FailureCode.CONFLICT, "the session is closed");
+    }
+    var rows = live.getOrDefault(request.pack(), List.of());
+    for (var move : request.moves()) {
+      rows.removeIf(row -> row.attemptId().equals(move.oldAttemptId()));
+    }
+    if (lostResponses.getAndUpdate(left -> Math.max(0, left - 1)) > 0) {
+      throw KintsugiException.of(FailureCode.TIMEOUT, "no answer");
+    }
+    return new RecordsMoved(request.moves().size());
+  }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.gc;
+
+import org.jspecify.annotations.NullMarked;

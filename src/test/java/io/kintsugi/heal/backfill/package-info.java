@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.heal.backfill;
+
+import org.jspecify.annotations.NullMarked;

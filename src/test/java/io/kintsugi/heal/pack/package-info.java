@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.heal.pack;
+
+import org.jspecify.annotations.NullMarked;

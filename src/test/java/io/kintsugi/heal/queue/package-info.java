@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.heal.queue;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,112 @@
+package io.kintsugi.heal.repair;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.heal.HealFixture;
+import io.kintsugi.heal.queue.HealBackoff;
+import io.vertx.core.buffer.Buffer;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/// The five names of a repair (A6), and when a task is tried again.
+class RepairStrategyClassifierTest {
+  private static ShardObservation lost(int index) {
+    return ShardObservation.of(
+        new ShardLocation(index, "a", "disk", "1", true), ShardStatus.MISSING, true, "");
+  }
+
+  private static ShardObservation manifest(int index) {
+    return new ShardObservation(
+        new ShardLocation(index, "a", "disk", "1", true),
+        ShardStatus.CORRUPT,
+        true,
+        true,
+        false,
+        "");
+  }
+
+  @Test
+  void aRepairIsNamedByWhatItWasBuiltFrom() {
+    var layout = new ErasureLayout(4, 2);
+    assertThat(RepairStrategyClassifier.name(layout, List.of())).isNull();
+    assertThat(RepairStrategyClassifier.name(layout, List.of(lost(5))))
+        .isEqualTo("DataShardRepair");
+    assertThat(RepairStrategyClassifier.name(layout, List.of(lost(0), lost(3))))
+        .isEqualTo("ParityShardRepair");
+    assertThat(RepairStrategyClassifier.name(layout, List.of(lost(3), lost(4))))
+        .isEqualTo("HybridRepair");
+    assertThat(RepairStrategyClassifier.name(layout, List.of(manifest(0), manifest(5))))
+        .isEqualTo("ManifestRepair");
+    assertThat(RepairStrategyClassifier.name(layout, List.of(manifest(0), lost(5))))
+        .isEqualTo("DataShardRepair");
+  }
+
+  @Test
+  void copiesAreReplicas() {
+    var layout = new ErasureLayout(1, 2);
+    assertThat(RepairStrategyClassifier.name(layout, List.of(lost(0), lost(2))))
+        .isEqualTo("ReplicaRepair");
+    assertThat(RepairStrategyClassifier.name(layout, List.of(manifest(1))))
+        .isEqualTo("ManifestRepair");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "1,PT5S",
+    "2,PT30S",
+    "3,PT1M",
+    "4,PT2M",
+    "5,PT4M",
+    "9,PT64M",
+    "10,PT64M",
+    "500,PT64M"
+  })
+  void retriesComeSoonAndThenEverMoreSeldom(int attempt, Duration delay) {
+    assertThat(HealBackoff.after(attempt)).isEqualTo(delay);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1, 2})
+  void rebuiltStripesAreThoseOfTheWriter(int first) {
+    var stored = HealFixture.segment(new ErasureLayout(4, 2), 3_000_000, 7);
+    var header = FooterLocator.header(stored.segment(), 0);
+    assertThat(header.blocks()).isEqualTo(3);
+    var sources = HealFixture.blocks(stored, first, 1, 2, 4, 5);
+    var built =
+        StripeReconstructor.rebuild(
+            header, first, buffers(sources), HealFixture.digests(header, 0, 3));
+    assertThat(built.bad()).isEmpty();
+    for (int lost : new int[] {0, 3}) {
+      var blocks = HealFixture.blocks(stored, first, lost).getOrDefault(lost, List.of());
+      assertThat(built.blocks().getOrDefault(lost, List.of())).containsExactlyElementsOf(blocks);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 2})
+  void stripesWithOneWrongBitBuildNothing(int wrong) {
+    var stored = HealFixture.segment(new ErasureLayout(4, 2), 3_000_000, 7);
+    var header = FooterLocator.header(stored.segment(), 0);
+    var sources = HealFixture.blocks(stored, 0, 0, 1, 2, 3);
+    sources.getOrDefault(2, List.of()).get(wrong)[100] ^= 1;
+    var built =
+        StripeReconstructor.rebuild(header, 0, buffers(sources), HealFixture.digests(header, 5));
+    assertThat(built.bad()).containsExactly(2);
+    assertThat(built.blocks()).isEmpty();
+  }
+
+  private static Map<Integer, List<Buffer>> buffers(Map<Integer, List<byte[]>> blocks) {
+    var buffers = new HashMap<Integer, List<Buffer>>();
+    blocks.forEach((index, all) -> buffers.put(index, all.stream().map(Buffer::buffer).toList()));
+    return buffers;
+  }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.heal.throttle;
+
+import org.jspecify.annotations.NullMarked;

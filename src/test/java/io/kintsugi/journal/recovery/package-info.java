@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.journal.recovery;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.kernel;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,82 @@
+package io.kintsugi.metrics;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.contract.MetricsContract.MetricValue;
+import io.kintsugi.contract.MetricsContract.QueryMetrics;
+import java.time.Instant;
+import java.util.List;
+import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Test;
+
+/// A day of figures in a ring.
+class MetricsHistoryTest {
+  private static final Instant T0 = Instant.parse("2024-01-15T10:00:00Z");
+
+  private static double[] healed(double count) {
+    var sample = new double[MetricDefinition.values().length];
+    sample[MetricDefinition.HEALS_COMPLETED.slot()] = count;
+    return sample;
+  }
+
+  private static double increase(MetricsHistory history, int fromSecond, double now) {
+    return history.increase(MetricDefinition.HEALS_COMPLETED, T0.plusSeconds(fromSecond), now);
+  }
+
+  @Test
+  void withoutAnySampleNothingGrew() {
+    assertThat(increase(new MetricsHistory(4), 0, 7)).isZero();
+  }
+
+  @Test
+  void onlyWhatGrewWithinThePeriodCounts() {
+    var history = new MetricsHistory(8);
+    for (int i = 0; i < 5; i++) {
+      history.add(T0.plusSeconds(i * 10L), healed(i * 100));
+    }
+    assertThat(increase(history, 25, 410)).isEqualTo(210);
+    assertThat(increase(history, 100, 410)).isEqualTo(10);
+  }
+
+  @Test
+  void aRestartIsNoDecrease() {
+    var history = new MetricsHistory(8);
+    history.add(T0, healed(100));
+    history.add(T0.plusSeconds(10), healed(120));
+    history.add(T0.plusSeconds(20), healed(5));
+    assertThat(increase(history, -1, 8)).isEqualTo(20 + 5 + 3);
+  }
+
+  @Test
+  @DisplayName("A11: what went well for a year does not hide what fails now")
+  void theSuccessRateIsThatOfThePeriod() {
+    var history = new MetricsHistory(8);
+    history.add(T0, healed(1_000_000));
+    var now = healed(1_000_001);
+    now[MetricDefinition.HEALS_FAILED.slot()] = 3;
+    var hour = new QueryMetrics(3_600_000, List.of("heal_success_rate"));
+    assertThat(MetricsResponseBuilder.to(hour, now, history, T0.plusSeconds(60)).metrics())
+        .extracting(MetricValue::value)
+        .containsExactly(0.25);
+  }
+
+  @Test
+  @DisplayName("A11: while nobody knew a figure, it neither fell nor grew")
+  void whatWasUnknownIsNoFall() {
+    var history = new MetricsHistory(8);
+    history.add(T0, healed(100));
+    history.add(T0.plusSeconds(10), healed(Double.NaN));
+    history.add(T0.plusSeconds(20), healed(103));
+    assertThat(increase(history, -1, 104)).isEqualTo(4);
+  }
+
+  @Test
+  void theOldestSamplesMakeRoom() {
+    var history = new MetricsHistory(3);
+    for (int i = 0; i < 10; i++) {
+      history.add(T0.plusSeconds(i), healed(i));
+    }
+    assertThat(history.oldest()).isEqualTo(T0.plusSeconds(7));
+    assertThat(increase(history, -1, 9)).isEqualTo(2);
+  }
+}

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.mirror;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.object.read;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.object.support;
+
+import org.jspecify.annotations.NullMarked;

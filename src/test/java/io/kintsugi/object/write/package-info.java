@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.object.write;
+
+import org.jspecify.annotations.NullMarked;

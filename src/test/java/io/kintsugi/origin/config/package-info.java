@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.origin.config;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.origin.file;
+
+import org.jspecify.annotations.NullMarked;

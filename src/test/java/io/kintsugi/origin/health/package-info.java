@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.origin.health;
+
+import org.jspecify.annotations.NullMarked;

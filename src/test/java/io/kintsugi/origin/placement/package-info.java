@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.origin.placement;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,54 @@
+package io.kintsugi.origin.registry;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.driver.SambaServer;
+import io.kintsugi.driver.SshServer;
+import io.kintsugi.origin.House;
+import io.vertx.core.Vertx;
+import io.vertx.core.json.JsonObject;
+import io.vertx.junit5.VertxExtension;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Credentials in files that change while a node runs (B9).
+@ExtendWith(VertxExtension.class)
+class CredentialReloaderIT {
+  @TempDir Path directory;
+
+  @Test
+  @DisplayName("B9: a password that was changed in its file is taken up without a start")
+  void aPasswordThatWasChangedIsTakenUp(Vertx vertx) throws Exception {
+    var old = Files.writeString(directory.resolve("old"), "not that one any more");
+    var none = directory.resolve("none");
+    try (var server = SambaServer.start(Files.createDirectory(directory.resolve("server")))) {
+      var house = new House(vertx, directory);
+      for (var file : new Path[] {old, none}) {
+        var id = file.getFileName().toString();
+        var settings =
+            new JsonObject()
+                .put("host", "127.0.0.1")
+                .put("port", server.port())
+                .put("share", "data")
+                .put("user", SshServer.USER)
+                .put("password_file", file.toString());
+        house.origin(id, "kind", "smb", "path", id, "settings", settings);
+      }
+      house.start();
+      assertThat(house.state("old").flags()).contains(OriginState.MISCONFIGURED);
+      assertThat(house.state("none").reason()).contains("cannot be read");
+      Files.writeString(old, SambaServer.PASSWORD);
+      Files.writeString(none, SambaServer.PASSWORD);
+      for (var id : new String[] {"old", "none"}) {
+        await().untilAsserted(() -> assertThat(house.state(id).marker()).isEqualTo("ours"));
+        assertThat(house.state(id).writable()).isTrue();
+      }
+    }
+  }
+}

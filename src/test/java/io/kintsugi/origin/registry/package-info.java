@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.origin.registry;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.origin.watch;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.rest.resource;
+
+import org.jspecify.annotations.NullMarked;

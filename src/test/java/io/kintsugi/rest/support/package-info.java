@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.rest.support;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.route;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.s3.http;
+
+import org.jspecify.annotations.NullMarked;

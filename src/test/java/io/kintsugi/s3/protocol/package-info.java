@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.s3.protocol;
+
+import org.jspecify.annotations.NullMarked;

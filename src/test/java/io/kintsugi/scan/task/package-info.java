@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.scan.task;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.testing;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.tree;
-
-import org.jspecify.annotations.NullMarked;

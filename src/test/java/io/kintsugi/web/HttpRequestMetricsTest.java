@@ -1,0 +1,47 @@
+package io.kintsugi.web;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.contract.MetricsContract;
+import io.kintsugi.contract.MetricsContract.Usage;
+import io.kintsugi.core.SimulatedTime;
+import io.kintsugi.core.VertxEnvironment;
+import io.vertx.core.Vertx;
+import io.vertx.core.json.JsonObject;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Test;
+
+/// What an edge counts (D3).
+class HttpRequestMetricsTest {
+  private final Vertx vertx = Vertx.vertx();
+
+  @AfterEach
+  void close() {
+    vertx.close().await();
+  }
+
+  @Test
+  @DisplayName("D3: many short requests take time together")
+  void whatTakesLessThanAMillisecondCounts() throws Exception {
+    var time = new SimulatedTime(VertxEnvironment.of(vertx, new JsonObject()));
+    var told = new LinkedBlockingQueue<Usage>();
+    time.bus().subscribe(MetricsContract.USAGE, told::add);
+    time.bus().registered().await();
+    var tally = new HttpRequestMetrics(time, "s3");
+    long millis = 0;
+    for (int second = 0; second < 2; second++) {
+      for (int i = 0; i < 1_001; i++) {
+        tally.request("GET", 200, 999_000);
+      }
+      time.pass(Duration.ofSeconds(1));
+      var usage = Objects.requireNonNull(told.poll(20, TimeUnit.SECONDS), "nothing was told");
+      millis += usage.counts().getOrDefault("request_duration_millis_total{method=\"GET\"}", 0L);
+    }
+    assertThat(millis).isEqualTo(1_999);
+  }
+}
