@@ -151,14 +151,19 @@ class ClockSkewIT {
     expected.remove(key);
   }
 
-  /// A whole pass.
+  /// Runs one complete garbage collection pass. `last_pass` cannot identify it: that field has a
+  /// resolution of one second, and two passes can finish within the same second.
   private void collect() throws Exception {
-    var last = node.rest().get("/api/v1/collection").path("last_pass").asText();
+    // A request made during a pass does not start another one.
+    awaitCollectorIdle();
     node.rest().post("/api/v1/collection/run", "{}");
-    await("the end of a pass")
+    awaitCollectorIdle();
+  }
+
+  private void awaitCollectorIdle() {
+    await("garbage collector idle")
         .atMost(LIMIT)
-        .until(
-            () -> !node.rest().get("/api/v1/collection").path("last_pass").asText().equals(last));
+        .until(() -> !node.rest().get("/api/v1/collection").required("running").asBoolean());
   }
 
   /// The clock goes on by so many hours, or back.
