@@ -96,34 +96,14 @@
           <fork>true</fork>
           <showWarnings>true</showWarnings>
           <compilerArgs>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
-            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
-            <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
-            <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
             <arg>-J-Xmx1g</arg>
-            <!-- A build is over before the optimizing compiler has paid for itself. -->
+            <!-- javac exits too soon to benefit from the optimizing JIT compiler. -->
             <arg>-J-XX:TieredStopAtLevel=1</arg>
             <arg>-J-XX:ReservedCodeCacheSize=160m</arg>
             <arg>-J-XX:+UseParallelGC</arg>
             <arg>--add-modules=jdk.incubator.vector</arg>
-            <arg>-Xlint:all,-processing,-serial,-classfile,-requires-automatic,-module,-incubating</arg>
-            <arg>-Werror</arg>
             <arg>-parameters</arg>
-            <arg>-XDcompilePolicy=simple</arg>
-            <arg>--should-stop=ifError=FLOW</arg>
-            <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-            <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -XepOpt:NullAway:HandleTestAssertionLibraries=true</arg>
           </compilerArgs>
-          <annotationProcessorPaths>
-            <path><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>${errorprone.version}</version></path>
-            <path><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>${nullaway.version}</version></path>
-          </annotationProcessorPaths>
         </configuration>
       </plugin>
       <plugin>
@@ -137,7 +117,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-failsafe-plugin</artifactId><version>3.6.1</version>
         <configuration>
-          <!-- Much of a run is waiting: for leases, timeouts and flushes. -->
+          <!-- Integration tests spend much of their time waiting for leases, timeouts and fsync. -->
           <forkCount>${it.forks}</forkCount>
           <excludedGroups>${it.excluded}</excludedGroups>
           <argLine>${jvm.flags} -Xmx1g -Dkintsugi.bus.json=true -Dkintsugi.packed=true</argLine>
@@ -153,7 +133,7 @@
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-dependency-plugin</artifactId><version>3.11.0</version>
         <executions><execution><id>lib</id><phase>prepare-package</phase><goals><goal>copy-dependencies</goal></goals>
           <configuration><includeScope>runtime</includeScope><outputDirectory>${project.build.directory}/lib</outputDirectory></configuration></execution>
-          <!-- A server to test against, as a program of its own: no class of it is ever seen here. -->
+          <!-- S3Proxy runs as a separate process in tests and is never on the class path. -->
           <execution><id>servers</id><phase>pre-integration-test</phase><goals><goal>copy</goal></goals>
           <configuration><artifactItems><artifactItem><groupId>org.gaul</groupId><artifactId>s3proxy</artifactId><version>4.1.0</version><classifier>jar-with-dependencies</classifier><destFileName>s3proxy.jar</destFileName></artifactItem></artifactItems><outputDirectory>${project.build.directory}/servers</outputDirectory></configuration></execution></executions>
       </plugin>
@@ -168,7 +148,44 @@
   </build>
 
   <profiles>
-    <!-- The formatter does not run inside a JVM 17; bin/verify and .ci/run start Maven on JDK 25. -->
+    <!-- Error Prone, NullAway and compiler warnings as errors. -Dlint.skip compiles several times faster. -->
+    <profile>
+      <id>lint</id>
+      <activation><property><name>!lint.skip</name></property></activation>
+      <build><plugins><plugin>
+        <groupId>org.apache.maven.plugins</groupId><artifactId>maven-compiler-plugin</artifactId>
+        <configuration>
+          <compilerArgs combine.children="append">
+            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
+            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
+            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
+            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
+            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
+            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
+            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
+            <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
+            <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
+            <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
+            <arg>-Xlint:all,-processing,-serial,-classfile,-requires-automatic,-module,-incubating</arg>
+            <arg>-Werror</arg>
+            <arg>-XDcompilePolicy=simple</arg>
+            <arg>--should-stop=ifError=FLOW</arg>
+            <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
+            <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -XepOpt:NullAway:HandleTestAssertionLibraries=true</arg>
+          </compilerArgs>
+          <annotationProcessorPaths>
+            <path><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>${errorprone.version}</version></path>
+            <path><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>${nullaway.version}</version></path>
+          </annotationProcessorPaths>
+        </configuration>
+      </plugin></plugins></build>
+    </profile>
+    <!-- A separate output directory, so that bin/verify can run the linters while the tests run. -->
+    <profile>
+      <id>lint-output</id>
+      <build><directory>${project.basedir}/target/lint</directory></build>
+    </profile>
+    <!-- The formatter needs Maven itself to run on JDK 21 or later; bin/verify uses JDK 25. -->
     <profile>
       <id>format</id>
       <activation><jdk>[21,)</jdk></activation>
@@ -177,7 +194,7 @@
         <executions><execution><phase>verify</phase><goals><goal>check</goal></goals></execution></executions>
       </plugin></plugins></build>
     </profile>
-    <!-- Tests that take minutes; see bin/verify. -->
+    <!-- Includes the tests tagged "long"; see bin/verify. -->
     <profile>
       <id>long</id>
       <activation><property><name>kintsugi.long</name><value>true</value></property></activation>
