@@ -303,12 +303,27 @@ class CatalogRebuildCollectedIT {
               .map(row -> {
                 var json = new JsonObject(row.rowJson());
                 List.of("retired", "relaid", "packed").forEach(json::remove);
-                return new SnapshotRow(row.table(), json.put("gone_since", 1).encode());
+                return new SnapshotRow(row.table(), json.encode());
               })
               .toList();
       found.ask(BEGIN_REBUILD, new BeginRebuild(true));
       found.ask(LOAD_SNAPSHOT, new LoadSnapshot(older, snapshot.seq()));
       assertThat(found.sql("SELECT count(*) FROM segment WHERE live AND NOT retired")).isOne();
+    }
+  }
+
+  @Test
+  void snapshotWithUnknownColumnOrTableIsRejected() {
+    try (var house = new House(HELD)) {
+      house.ask(BEGIN_REBUILD, new BeginRebuild(true));
+      var policy = JsonObject.of("name", "scan", "json", "{}", "version", 1, "added_later", 1);
+      var column = new LoadSnapshot(List.of(new SnapshotRow("policy", policy.encode())), 1L);
+      var table = new LoadSnapshot(List.of(new SnapshotRow("future_table", "{}")), 1L);
+
+      assertThat(house.refusal(LOAD_SNAPSHOT, column).text()).contains("policy", "added_later");
+      assertThat(house.refusal(LOAD_SNAPSHOT, table).text()).contains("future_table");
+      assertThat(house.sql("SELECT count(*) FROM policy")).isZero();
+      assertThat(house.sql("SELECT seq FROM clock")).isZero();
     }
   }
 

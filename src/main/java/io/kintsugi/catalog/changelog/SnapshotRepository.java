@@ -57,11 +57,15 @@ public final class SnapshotRepository {
   private static final String FORGET =
       "DELETE FROM change WHERE seq <= least($1, (SELECT min(seq) FROM change) + $2)";
 
-  /// The columns of table `$1` that the row `$2` has.
+  /// Lists the columns of the snapshot row `$2`: all of them, and those that table `$1` lacks.
   private static final String COLUMNS =
-      "SELECT string_agg(quote_ident(attname), ', ') FROM pg_attribute"
-          + " WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped"
-          + " AND jsonb_exists($2::text::jsonb, attname)";
+      """
+      SELECT string_agg(quote_ident(key), ', '),
+             string_agg(key, ', ' ORDER BY key) FILTER (WHERE attname IS NULL)
+        FROM jsonb_object_keys($2::text::jsonb) AS key
+        LEFT JOIN pg_attribute
+          ON attrelid = to_regclass($1) AND attname = key AND attnum > 0 AND NOT attisdropped
+      """;
 
   private final Database db;
   private final CatalogFence guard;
@@ -168,11 +172,23 @@ public final class SnapshotRepository {
     });
   }
 
-  /// What rows lack that were kept before their table had it is as in any other new row.
+  /// Inserts snapshot rows, which all have the same columns, into a table.
+  ///
+  /// Columns added since the snapshot get their defaults. An unknown column is an error, because
+  /// skipping it would silently lose data. A migration that drops or renames a column of one of
+  /// [#TABLES] must therefore also translate older snapshot rows here.
   private static Future<?> load(SqlConnection tx, String table, List<String> rows) {
     return Database.run(tx, COLUMNS, table, rows.getFirst())
         .compose(found -> {
-          var columns = found.iterator().next().getString(0);
+          var row = found.iterator().next();
+          var columns = row.getString(0);
+          var unknown = row.getString(1);
+          if (unknown != null) {
+            throw SqlIds.invalid(
+                ("Cannot restore snapshot: unknown columns in table \"%s\": %s."
+                        + " Use the Kintsugi version that wrote it, or a newer one.")
+                    .formatted(table, unknown));
+          }
           return Database.run(
               tx,
               ("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM unnest($1::text[])"
