@@ -1,0 +1,267 @@
+package io.kintsugi.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.kintsugi.sql.PgConnectionConfig;
+import io.kintsugi.sql.SchemaMigrator;
+import io.kintsugi.sql.TestPostgres;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.stream.Collectors;
+import org.assertj.core.api.SoftAssertions;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.CompletedPart;
+
+/// Verifies that data written by an earlier build is still readable. The README next to the fixture
+/// describes its content.
+@ExtendWith(NodeLogs.class)
+class StoredDataCompatibilityIT {
+  private static final Path FIXTURE =
+      Path.of("src/test/resources/compatibility/schema-21").toAbsolutePath();
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
+  private static final List<String> JOURNALED_TABLES =
+      List.of(
+          "bucket",
+          "version",
+          "object",
+          "segment",
+          "location",
+          "upload",
+          "part",
+          "policy",
+          "origin",
+          "origin_definition",
+          "origin_drain",
+          "tree",
+          "tree_deed");
+
+  /// Columns that the journal does not reproduce exactly: surrogate keys and background progress.
+  private static final String UNJOURNALED_COLUMNS = "{bucket_id,verified,rest_until,since}";
+
+  /// Forgets the inode numbers of tree roots and renews records that would have expired by now.
+  private static final String RELOCATE =
+      """
+      DELETE FROM file_root;
+      UPDATE forced_health SET until_when = now() + interval '1 day';
+      UPDATE scan SET ended = now();
+      UPDATE heal_request SET ended = now();
+      UPDATE tree_verification
+         SET body = replace(body::text, '2026-12-25', (current_date - 1)::text)::jsonb
+       WHERE current_date > '2026-12-25';
+      """;
+
+  @TempDir private Path data;
+
+  @BeforeEach
+  void extractFixture() throws Exception {
+    new Command(data)
+        .succeed("tar", "--no-same-owner", "-xzf", FIXTURE.resolve("data.tar.gz").toString());
+  }
+
+  @Test
+  void opensWithExistingCatalog() throws Exception {
+    try (var node = startNode(restoreDump())) {
+      assertResponses(node, "rest-catalog-only.json");
+      await("health override loaded")
+          .atMost(TIMEOUT)
+          .until(() -> node.rest().get("/api/v1/origins/disk-1/health").hasNonNull("forced_until"));
+      assertReadableAndWritable(node);
+    }
+  }
+
+  @Test
+  void rebuildsCatalogFromOriginsAlone() throws Exception {
+    var original = restoreDump();
+    SchemaMigrator.apply(original);
+    var rebuilt = TestPostgres.freshCatalog();
+    try (var node = startNode(rebuilt)) {
+      var rest = node.rest();
+      assertThat(rest.get("/admin/catalog").path("state").asText()).isEqualTo("lost");
+      rest.post("/admin/catalog/rebuild", "{}");
+      await("catalog rebuilt")
+          .atMost(TIMEOUT)
+          .untilAsserted(() -> {
+            var catalog = rest.get("/admin/catalog");
+            assertThat(catalog.path("state").asText()).as("%s", catalog).isEqualTo("free");
+          });
+
+      var softly = new SoftAssertions();
+      for (var table : JOURNALED_TABLES) {
+        softly
+            .assertThat(selectAll(rebuilt, table))
+            .as(table)
+            .isNotEmpty()
+            .containsExactlyInAnyOrderElementsOf(selectAll(original, table));
+      }
+      softly.assertAll();
+      // Deleting garbage is not journaled, so replay also lists shards that are already gone.
+      assertThat(selectAll(rebuilt, "remnant")).containsAll(selectAll(original, "remnant"));
+      assertReadableAndWritable(node);
+    }
+  }
+
+  private RunningNode startNode(PgConnectionConfig catalog) {
+    return RunningNode.start(data, "--config", "kintsugi.toml", "--postgres", catalog.revealUri());
+  }
+
+  private PgConnectionConfig restoreDump() throws Exception {
+    var database = TestPostgres.freshDatabase();
+    try (var connection = connect(database);
+        var statement = connection.createStatement()) {
+      statement.execute(Files.readString(data.resolve("catalog.sql")));
+      statement.execute("RESET search_path");
+      statement.execute(RELOCATE);
+    }
+    return database;
+  }
+
+  private static Connection connect(PgConnectionConfig database) throws SQLException {
+    return DriverManager.getConnection(database.jdbcUrl(), database.user(), database.password());
+  }
+
+  private static List<String> selectAll(PgConnectionConfig database, String table)
+      throws SQLException {
+    var query = "SELECT to_jsonb(r) - '%s'::text[] FROM %s r".formatted(UNJOURNALED_COLUMNS, table);
+    try (var connection = connect(database);
+        var statement = connection.createStatement();
+        var result = statement.executeQuery(query)) {
+      var rows = new ArrayList<String>();
+      while (result.next()) {
+        rows.add(result.getString(1));
+      }
+      return rows;
+    }
+  }
+
+  private static void assertReadableAndWritable(RunningNode node) throws Exception {
+    assertResponses(node, "rest-journaled.json");
+    awaitOriginsHealthy(node.rest());
+    try (var store = new Store(node.s3Url())) {
+      var inventory = new ArrayList<String>();
+      for (var bucket : store.client().listBuckets().buckets()) {
+        if (bucket.name().startsWith("tree")) {
+          inventory.addAll(readFiles(store.client(), bucket.name()));
+        } else {
+          inventory.addAll(readVersions(store.client(), bucket.name()));
+          inventory.addAll(completeUploads(store.client(), bucket.name()));
+        }
+      }
+      assertThat(inventory)
+          .containsExactlyInAnyOrderElementsOf(Files.readAllLines(FIXTURE.resolve("objects.tsv")));
+      assertThat(node.rest().wrong()).as("issues found by a deep scan").isEmpty();
+
+      var content = Store.bytes(1, 200_000);
+      for (var bucket : List.of("plain-before", "tree-before")) {
+        store.put(bucket, "new", content);
+        assertThat(store.get(bucket, "new")).isEqualTo(content);
+      }
+    }
+  }
+
+  private static void awaitOriginsHealthy(Rest rest) {
+    for (var id :
+        List.of("disk-before", "disk-after", "files-before", "files-after", "spare-before")) {
+      await(id + " healthy")
+          .atMost(TIMEOUT)
+          .until(() -> rest.get("/api/v1/origins/" + id).path("healthy").asBoolean());
+    }
+  }
+
+  private static List<String> readFiles(S3Client s3, String bucket) throws Exception {
+    var lines = new ArrayList<String>();
+    for (var file : s3.listObjectsV2(b -> b.bucket(bucket)).contents()) {
+      lines.add(tsv("file", bucket, file.key(), download(s3, bucket, file.key(), null)));
+    }
+    return lines;
+  }
+
+  private static List<String> readVersions(S3Client s3, String bucket) throws Exception {
+    var lines = new ArrayList<String>();
+    var listing = s3.listObjectVersions(b -> b.bucket(bucket));
+    for (var v : listing.versions()) {
+      var content = download(s3, bucket, v.key(), v.versionId());
+      lines.add(tsv("version", bucket, v.key(), v.versionId(), v.isLatest(), v.eTag(), content));
+    }
+    for (var marker : listing.deleteMarkers()) {
+      lines.add(tsv("marker", bucket, marker.key(), marker.versionId(), marker.isLatest()));
+    }
+    return lines;
+  }
+
+  private static List<String> completeUploads(S3Client s3, String bucket) throws Exception {
+    var lines = new ArrayList<String>();
+    for (var upload : s3.listMultipartUploads(b -> b.bucket(bucket)).uploads()) {
+      var key = upload.key();
+      var id = upload.uploadId();
+      var parts =
+          s3.listParts(b -> b.bucket(bucket).key(key).uploadId(id)).parts().stream()
+              .map(p -> CompletedPart.builder().partNumber(p.partNumber()).eTag(p.eTag()).build())
+              .toList();
+      s3.completeMultipartUpload(
+          b -> b.bucket(bucket).key(key).uploadId(id).multipartUpload(u -> u.parts(parts)));
+      lines.add(tsv("upload", bucket, key, id, download(s3, bucket, key, null)));
+    }
+    return lines;
+  }
+
+  /// Returns the content hash and metadata of an object in the format of `objects.tsv`.
+  private static String download(S3Client s3, String bucket, String key, @Nullable String versionId)
+      throws Exception {
+    var object = s3.getObjectAsBytes(b -> b.bucket(bucket).key(key).versionId(versionId));
+    var response = object.response();
+    return tsv(
+        HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(object.asByteArray())),
+        response.contentType(),
+        String.valueOf(response.cacheControl()),
+        response.metadata().getOrDefault("owner", "null"));
+  }
+
+  private static String tsv(Object... fields) {
+    return Arrays.stream(fields).map(String::valueOf).collect(Collectors.joining("\t"));
+  }
+
+  private static void assertResponses(RunningNode node, String file) throws Exception {
+    var rest = node.rest();
+    for (var entry : new ObjectMapper().readTree(FIXTURE.resolve(file).toFile()).properties()) {
+      // Components load their state asynchronously once the catalog is available.
+      await()
+          .pollDelay(Duration.ZERO)
+          .atMost(TIMEOUT)
+          .untilAsserted(
+              () -> assertContains(entry.getKey(), rest.get(entry.getKey()), entry.getValue()));
+    }
+  }
+
+  /// Compares JSON recursively, allowing fields that were added after the fixture was written.
+  private static void assertContains(String path, JsonNode actual, JsonNode expected) {
+    if (expected.isObject()) {
+      for (var field : expected.properties()) {
+        assertContains(path + "." + field.getKey(), actual.path(field.getKey()), field.getValue());
+      }
+    } else if (expected.isArray()) {
+      assertThat(actual.size()).as("size of %s", path).isEqualTo(expected.size());
+      for (int i = 0; i < expected.size(); i++) {
+        assertContains(path + "[" + i + "]", actual.path(i), expected.path(i));
+      }
+    } else {
+      assertThat(actual.toString()).as(path).isEqualTo(expected.toString());
+    }
+  }
+}
