@@ -1,5 +1,6 @@
 package io.kintsugi.origin.placement;
 
+import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.ListPolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
@@ -51,6 +52,7 @@ public final class PoolManager {
     bus.handle(OriginRegistryContract.GET_POOL, _ -> view());
     bus.handle(OriginRegistryContract.CHANGE_POOL, this::change);
     bus.handle(OriginRegistryContract.EXPLAIN, wanted -> Future.succeededFuture(explain(wanted)));
+    bus.subscribe(CatalogJournalContract.GUARD_MOVED, _ -> read());
     env.every(READ_AGAIN, this::read);
     read();
   }
