@@ -1,6 +1,6 @@
 package io.kintsugi;
 
-/// Which Kintsugi this is.
+/// The version number of this build.
 public final class BuildVersion {
   public static final String TEXT = "0.1.0";
 

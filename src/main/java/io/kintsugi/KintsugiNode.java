@@ -37,7 +37,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// One running node: its PostgreSQL, its Vert.x, its verticles, in that order, and back.
+/// Manages a node's lifecycle: starts PostgreSQL, Vert.x and the verticles in that order, and stops
+/// them in reverse.
 final class KintsugiNode {
   private static final Logger LOG = LoggerFactory.getLogger(KintsugiNode.class);
   private static final Duration TIMEOUT = Duration.ofSeconds(90);
@@ -47,7 +48,7 @@ final class KintsugiNode {
 
   private final NodeConfig config;
 
-  /// Tells this process from all that ran here before.
+  /// Distinguishes this process from earlier runs of the same node.
   private final String life = UUID.randomUUID().toString();
 
   private final @Nullable DataDirectoryLock lock;
@@ -68,15 +69,15 @@ final class KintsugiNode {
     this.vertx = vertx;
   }
 
-  /// Starts everything; blocks until it serves. Fails with [StartupException] or a typed failure of
-  /// the part that would not start, having stopped what had.
+  /// Starts the node and blocks until it is ready. On failure, stops whatever was started and
+  /// throws [StartupException] or the failed component's exception.
   ///
-  /// @param calledOff once that is done, no verticle is waited for any more, and the start fails
+  /// @param cancelled aborts the startup when it completes
   static KintsugiNode start(NodeConfig config, Future<Void> calledOff) {
     var placement = VerticleDeploymentConfig.read(config.verticles());
     makeDirectory(config.data());
     boolean embedded = config.postgres() == null;
-    // The embedded server takes the lock itself.
+    // The embedded server acquires the lock itself.
     var lock = embedded ? null : DataDirectoryLock.take(config.data());
     var postgres = embedded ? EmbeddedPgServer.start(config.data()) : null;
     var uri = postgres == null ? config.postgres() : postgres.address().revealUri();
@@ -88,7 +89,7 @@ final class KintsugiNode {
       }
       node = new KintsugiNode(config, lock, postgres, Vertx.vertx(vertxOptions()));
       node.deployAll(placement, calledOff);
-      // In the background, and not before it serves: the scalar kernel will do until then.
+      // Warm up in the background after startup; the scalar kernel is used in the meantime.
       KernelSelector.warmUp();
       return node;
     } catch (RuntimeException e) {
@@ -106,7 +107,7 @@ final class KintsugiNode {
       Files.createDirectories(data);
     } catch (IOException e) {
       throw new StartupException(
-          "cannot make the data directory " + data + ": " + e.getMessage(), e);
+          "Cannot create data directory " + data + ": " + e.getMessage(), e);
     }
   }
 
@@ -118,10 +119,10 @@ final class KintsugiNode {
     return config.data().resolve("cluster.key");
   }
 
-  /// A fresh key only where nothing can have been sealed with another one.
+  /// Generates a cluster key if there is none, unless existing origins were written with one.
   private void provideKey() {
     var file = keyFile(config);
-    // A link to where it is not mounted just now is no place for another one.
+    // A dangling symlink may point to an unmounted volume and must not be replaced.
     if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
       return;
     }
@@ -133,14 +134,14 @@ final class KintsugiNode {
                 .anyMatch(path -> Files.exists(path.resolve("kintsugi-origin.json")));
     if (used) {
       throw new StartupException(
-          "the cluster key " + file + " is gone, but origins are sealed with it; put it back");
+          "The cluster key " + file + " is missing, but existing origins depend on it. Restore it from a backup.");
     }
     SecretFile.write(file, ClusterKey.generate(new SecureRandom()).revealHex() + "\n");
     LOG.info(
-        "made a cluster key; keep a copy of it, nothing can be verified without it file={}", file);
+        "Generated a cluster key; back it up, since data cannot be verified without it file={}", file);
   }
 
-  /// Whether the catalog, if there is one, knows origins: they may be away, or on other machines.
+  /// Covers origins that are remote or down, whose marker files cannot be checked.
   private boolean isCatalogSealed() {
     if (deployed.isEmpty()) {
       return false;
@@ -156,10 +157,10 @@ final class KintsugiNode {
     journalled = placement.entries().stream().anyMatch(entry -> entry.name().equals("journal"));
     publishStates(false);
     if (SecretFile.isOpenToOthers(keyFile(config))) {
-      LOG.warn("others can read the cluster key, and seal by it: chmod 600 {}", keyFile(config));
+      LOG.warn("Cluster key is readable by other users; run chmod 600 {}", keyFile(config));
     }
     for (var entry : placement.entries()) {
-      // All but the catalog may need it, and that knows whether there was one.
+      // The catalog needs no key and is deployed first, so it can show whether one existed.
       if (!entry.name().equals("catalog")) {
         provideKey();
       }
@@ -177,7 +178,7 @@ final class KintsugiNode {
     try {
       var deploying = Promise.<String>promise();
       calledOff.onSuccess(
-          _ -> deploying.tryFail(new StartupException("the node was told to stop")));
+          _ -> deploying.tryFail(new StartupException("shutdown requested")));
       vertx
           .deployVerticle(entry.type(), options)
           .onSuccess(deploying::tryComplete)
@@ -189,21 +190,21 @@ final class KintsugiNode {
       remember(entry, "failed");
       if (entry.required() || calledOff.isComplete()) {
         throw new StartupException(
-            "verticle " + entry.name() + " does not start: " + e.getMessage(), e);
+            "Cannot start verticle " + entry.name() + ": " + e.getMessage(), e);
       }
-      LOG.error("verticle={} does not start; going on without it", entry.name(), e);
+      LOG.error("Optional verticle failed to start verticle={}", entry.name(), e);
     }
   }
 
-  /// A large catalog is long in being brought up to date, and a long journal in being read: whoever
-  /// gave up would begin both anew at the next start, and never come to an end.
+  /// Waits indefinitely, logging periodic warnings. A large migration or journal replay starts over
+  /// after a restart, so it might never finish under a timeout.
   static String awaited(String name, Future<String> deploying, Duration timeout) {
     for (int times = 1; ; times++) {
       try {
         return deploying.await(timeout.toMillis(), TimeUnit.MILLISECONDS);
       } catch (TimeoutException e) {
         LOG.warn(
-            "verticle={} is still starting after {} s; the node serves once it has come to its end",
+            "Verticle is still starting verticle={} elapsedSeconds={}",
             name,
             times * timeout.toSeconds());
       }
@@ -321,27 +322,27 @@ final class KintsugiNode {
     own.put("health", health);
   }
 
-  /// Where an edge can be reached, such as `http://127.0.0.1:9000`; empty if this node has none.
+  /// Returns the base URL of a gateway (`rest` or `s3`), if it is deployed.
   Optional<String> url(String edge) {
     var ports = vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports");
     return Optional.ofNullable(ports.get(edge))
         .map(port -> "http://%s:%d".formatted(config.hosts().getFirst(), port));
   }
 
-  /// Stops everything, edges first, within seconds.
+  /// Stops the gateways first and the database last. Each step has a timeout.
   void stop() {
     while (!deployed.isEmpty()) {
       var next = deployed.pop();
       try {
         vertx.undeploy(next.id()).await(STOP_LIMIT.toMillis(), TimeUnit.MILLISECONDS);
       } catch (TimeoutException | RuntimeException e) {
-        LOG.warn("verticle={} did not stop cleanly", next.name(), e);
+        LOG.warn("Verticle did not stop cleanly verticle={}", next.name(), e);
       }
     }
     try {
       vertx.close().await(STOP_LIMIT.toMillis(), TimeUnit.MILLISECONDS);
     } catch (TimeoutException | RuntimeException e) {
-      LOG.warn("vertx did not close cleanly", e);
+      LOG.warn("Vert.x did not close cleanly", e);
     }
     release(lock, postgres);
   }
@@ -356,7 +357,7 @@ final class KintsugiNode {
     }
   }
 
-  /// One event loop for each core: more of them would only wake one another.
+  /// Uses one event loop per core; more would only add context switches.
   private static VertxOptions vertxOptions() {
     return new VertxOptions()
         .setPreferNativeTransport(true)

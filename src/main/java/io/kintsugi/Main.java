@@ -17,7 +17,7 @@ import java.util.concurrent.TimeoutException;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 
-/// Starts a node and stays until SIGTERM or Ctrl-C.
+/// Entry point of the server process. Runs a node until SIGTERM or Ctrl-C.
 public final class Main {
   private static final long START_SECONDS = 25;
 
@@ -56,8 +56,7 @@ public final class Main {
     }
   }
 
-  /// Ends this process with the one named by KINTSUGI_PARENT, whichever way that ends, so that a
-  /// demonstration or a test leaves no node behind.
+  /// Exits when the process given by KINTSUGI_PARENT exits, so demos and tests do not leak nodes.
   private static void stopWithParent(Map<String, String> env) {
     var parent = env.get("KINTSUGI_PARENT");
     if (parent == null || parent.isEmpty()) {
@@ -65,17 +64,17 @@ public final class Main {
     }
     if (!parent.matches("[0-9]{1,10}")) {
       throw new StartupException(
-          "KINTSUGI_PARENT must be the id of a process, not '" + parent + "'");
+          "KINTSUGI_PARENT must be a process id, not '" + parent + "'");
     }
     var process = ProcessHandle.of(Long.parseLong(parent));
     if (process.isEmpty()) {
-      throw new StartupException("the process " + parent + " of KINTSUGI_PARENT has ended already");
+      throw new StartupException("Parent process " + parent + " (KINTSUGI_PARENT) has already exited");
     }
     stopWith(process.get());
   }
 
-  /// The JDK opens a file to see whether a process lives, and takes it for dead if it may open no
-  /// more.
+  /// Confirms the exit in `/proc`, because the JDK reports a live process as exited when it runs
+  /// out of file descriptors.
   private static void stopWith(ProcessHandle parent) {
     var _ =
         parent
@@ -93,8 +92,8 @@ public final class Main {
   private static void serve(NodeConfig config) throws InterruptedException {
     LoggingConfigurator.apply(config.node(), config.logFormat(), config.logLevels());
     CrashPoint.armed()
-        .ifPresent(point -> LoggerFactory.getLogger(Main.class).warn("to be killed at {}", point));
-    // Before the start, so that one who breaks that off leaves no PostgreSQL behind.
+        .ifPresent(point -> LoggerFactory.getLogger(Main.class).warn("Crash point armed point={}", point));
+    // Register the hook first, so an interrupted startup does not leave PostgreSQL running.
     var started = new CompletableFuture<KintsugiNode>();
     var calledOff = Promise.<Void>promise();
     Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(started, calledOff), "stop"));
@@ -108,8 +107,7 @@ public final class Main {
     }
     if (config.isForDevelopment()) {
       System.out.println(
-          "development mode: S3 keys are kintsugi / kintsugi-secret, REST needs no token on"
-              + " loopback; not for data that others must not see");
+          "development mode: S3 keys are kintsugi / kintsugi-secret and REST needs no token on loopback; do not store sensitive data");
     }
     var line = new StringBuilder("ready");
     node.url("rest").ifPresent(url -> line.append(" http=").append(url));
@@ -119,13 +117,13 @@ public final class Main {
     new CountDownLatch(1).await();
   }
 
-  /// A start under way is called off; one that failed has cleaned up after itself.
+  /// Stops the node or cancels its startup. A failed startup has already cleaned up.
   private static void stop(CompletableFuture<KintsugiNode> started, Promise<Void> calledOff) {
     calledOff.complete();
     try {
       started.get(START_SECONDS, TimeUnit.SECONDS).stop();
     } catch (ExecutionException | TimeoutException e) {
-      LoggerFactory.getLogger(Main.class).debug("nothing to stop", e);
+      LoggerFactory.getLogger(Main.class).debug("Startup did not complete, nothing to stop", e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

@@ -1,4 +1,4 @@
-/// The node: reads its configuration, starts Vert.x, deploys the verticles.
+/// Entry point and lifecycle of a node.
 @NullMarked
 package io.kintsugi;
 

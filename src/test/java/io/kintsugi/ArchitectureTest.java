@@ -29,7 +29,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
-/// The borders of the house (F1, F13), as far as the compiler does not already guard them.
+/// Enforces package boundaries and source conventions (F1, F13).
 class ArchitectureTest {
   private static final String BASE = "io.kintsugi";
   private static final List<String> FEATURES =
@@ -151,7 +151,7 @@ class ArchitectureTest {
         .should()
         .dependOnClassesThat(
             resideInAnyPackage("io.vertx.ext.web..", "io.vertx.core.http..")
-                // What the database client throws when all of its connections are taken.
+                // The SQL client throws this when its pool is exhausted.
                 .and(not(type(ConnectionPoolTooBusyException.class))))
         .check(CODE);
   }
@@ -233,11 +233,11 @@ class ArchitectureTest {
   @Test
   void everyCallHasExactlyOneAnswerer() throws IOException {
     for (var call : callNames()) {
-      assertThat(answerers(call)).as("features that answer %s", call).hasSize(1);
+      assertThat(answerers(call)).as("features that handle %s", call).hasSize(1);
     }
   }
 
-  /// `Contract.CONSTANT` of every call in the contracts.
+  /// Returns `Contract.CONSTANT` for every RPC method.
   private static Set<String> callNames() {
     var names = new HashSet<String>();
     for (var type : CODE) {
@@ -250,7 +250,7 @@ class ArchitectureTest {
     return names;
   }
 
-  /// Features whose sources hand that call to `answer(`.
+  /// Returns the features whose source registers a handler for the call.
   private static Set<String> answerers(String call) throws IOException {
     var contract = call.substring(0, call.indexOf('.'));
     var constant = call.substring(call.indexOf('.') + 1);

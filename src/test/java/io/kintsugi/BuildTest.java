@@ -12,9 +12,9 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// `bin/kintsugi` builds again where another version was checked out.
+/// Tests that `bin/kintsugi` rebuilds cleanly after another version is checked out.
 class BuildTest {
-  /// Stands in for Maven: tells what it found, and goes no further.
+  /// Records the files in `target` and fails.
   private static final String MAVEN = "#!/bin/sh\nfind target -type f | sort > found\nexit 1\n";
 
   @TempDir private Path home;

@@ -9,10 +9,10 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/// How a node waits for its parts.
+/// Tests how a node waits for its verticles to deploy.
 @Timeout(30)
 class KintsugiNodeTest {
-  /// As when a schema is brought up to date in which a million objects are.
+  /// Simulates a long schema migration.
   @Test
   void aPartThatTakesItsTimeIsWaitedFor() throws Exception {
     var deploying = Promise.<String>promise();

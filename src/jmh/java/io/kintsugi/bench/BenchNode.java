@@ -20,7 +20,8 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 
-/// A node in a process of its own, as `bin/kintsugi dev` starts it, and how to ask it.
+/// Runs `bin/kintsugi dev` as a child process and provides REST, S3 and resource usage access for
+/// benchmarks.
 final class BenchNode implements AutoCloseable {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final Pattern USED = Pattern.compile("used ([0-9]+)K");
@@ -41,7 +42,7 @@ final class BenchNode implements AutoCloseable {
     return startIn("1g", data, flags);
   }
 
-  /// @param heap the most that the node's JVM may use, as `-Xmx` takes it
+  /// @param heap the `-Xmx` value
   static BenchNode startIn(String heap, Path data, String... flags) throws IOException {
     var command =
         new ArrayList<>(
@@ -79,7 +80,7 @@ final class BenchNode implements AutoCloseable {
     return s3;
   }
 
-  /// The `data` of the answer.
+  /// Sends a REST request and returns the `data` field.
   JsonNode ask(String method, String path, String body) throws Exception {
     var request =
         HttpRequest.newBuilder(URI.create(http + path))
@@ -94,13 +95,12 @@ final class BenchNode implements AutoCloseable {
     return JSON.readTree(response.body()).get("data");
   }
 
-  /// All figures as text.
   String metrics() throws Exception {
     var request = HttpRequest.newBuilder(URI.create(http + "/metrics/prometheus")).build();
     return client.send(request, BodyHandlers.ofString()).body();
   }
 
-  /// Starts a scan of everything and waits for its end; its last status.
+  /// Runs a full scan and returns its final status.
   JsonNode scan(String mode) throws Exception {
     var asked = "{\"strategy\":{\"type\":\"Full\",\"mode\":\"" + mode + "\"}}";
     var id = ask("POST", "/admin/scan/start", asked).get("scan_id").asText();
@@ -117,7 +117,6 @@ final class BenchNode implements AutoCloseable {
     }
   }
 
-  /// What the node's JVM has of real memory.
   long residentBytes() throws IOException {
     var pid = jvm(process.toHandle()).pid();
     for (var line : Files.readAllLines(Path.of("/proc", Long.toString(pid), "status"))) {
@@ -128,24 +127,23 @@ final class BenchNode implements AutoCloseable {
     throw new IllegalStateException("no VmRSS");
   }
 
-  /// What the node's heap holds once nothing in it is garbage.
+  /// Returns the used heap after a full GC.
   long liveHeapBytes() throws Exception {
     var pid = Long.toString(jvm(process.toHandle()).pid());
     var jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
     Peers.run(jcmd, pid, "GC.run");
     var used = USED.matcher(Peers.run(jcmd, pid, "GC.heap_info"));
     if (!used.find()) {
-      throw new IllegalStateException("no heap in what jcmd tells");
+      throw new IllegalStateException("Cannot parse heap usage from jcmd");
     }
     return Long.parseLong(used.group(1)) * 1024;
   }
 
-  /// What the node's JVM has spent of the processors.
   long cpuMicros() {
     return jvm(process.toHandle()).info().totalCpuDuration().orElseThrow().toNanos() / 1000;
   }
 
-  /// The script may have become the JVM, or wait for it.
+  /// The launcher either execs the JVM or runs it as a child.
   private static ProcessHandle jvm(ProcessHandle script) {
     boolean itself = script.info().command().orElse("").endsWith("java");
     return itself

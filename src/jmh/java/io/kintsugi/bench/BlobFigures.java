@@ -16,8 +16,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/// A byte stream between two verticles of one JVM against plain request and reply of the same
-/// chunks in the same run: interleaved rounds of equal time, medians.
+/// Compares a byte stream between two verticles with plain event bus request/reply of the same
+/// chunks. Reports medians of interleaved rounds.
 public final class BlobFigures {
   private static final int CHUNK_BYTES = 256 * 1024;
   private static final int ROUNDS = 9;
@@ -28,7 +28,6 @@ public final class BlobFigures {
 
   private BlobFigures() {}
 
-  /// A verticle with a world of its own.
   private static final class Place extends VerticleBase {
     private RuntimeEnvironment env;
 
@@ -45,7 +44,7 @@ public final class BlobFigures {
     }
   }
 
-  /// One round; gives bytes per second.
+  /// Runs one round and returns bytes per second.
   private interface Round {
     double run() throws Exception;
   }
@@ -62,7 +61,7 @@ public final class BlobFigures {
     });
     Supplier<Buffer> fresh = () -> Buffer.buffer(new byte[CHUNK_BYTES]);
     Supplier<Buffer> reused = () -> REUSED;
-    var names = new String[] {"blob, fresh", "blob, reused", "request, fresh", "request, reused"};
+    var names = new String[] {"stream, fresh", "stream, reused", "request, fresh", "request, reused"};
     var rates =
         measure(
             () -> stream(left, right, fresh),
@@ -83,7 +82,7 @@ public final class BlobFigures {
     }
     System.out.printf(
         Locale.ROOT,
-        "blob to request: fresh %.2f, reused %.2f%n",
+        "stream to request: fresh %.2f, reused %.2f%n",
         median(rates[0]) / median(rates[2]),
         median(rates[1]) / median(rates[3]));
     vertx.close().await(10, TimeUnit.SECONDS);

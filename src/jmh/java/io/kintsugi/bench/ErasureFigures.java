@@ -15,9 +15,9 @@ import java.util.Random;
 import java.util.stream.IntStream;
 import java.util.zip.CRC32C;
 
-/// Our codec against ISA-L in one process: interleaved rounds, CPU time of the thread, medians.
-/// Rates are bytes of the k sources per second. Ours works on heap arrays at an odd place, as the
-/// product does; the library on aligned memory outside the heap, which is its best case.
+/// Compares the codec with ISA-L in source bytes per CPU second, as medians of interleaved rounds.
+/// The codec uses unaligned heap arrays, as in production; ISA-L gets aligned native memory, its
+/// best case.
 public final class ErasureFigures {
   private static final int ROUNDS = 11;
   private static final int ROUNDS_WARM_UP = 3;
@@ -31,7 +31,6 @@ public final class ErasureFigures {
 
   private ErasureFigures() {}
 
-  /// One thing to do to one of several stripes.
   private interface Work {
     void run(int stripe);
   }
@@ -82,8 +81,8 @@ public final class ErasureFigures {
     print(shape, cold, measure(stripes, (long) k * cellBytes, ourWork, theirWork));
   }
 
-  /// Parity and the CRC32C of all shards of the product's stripe: tile by tile, one pass after the
-  /// other, and the library's two passes.
+  /// Compares encoding plus CRC32C in three variants: fused per tile, in two passes, and ISA-L in
+  /// two passes.
   private static void compareSummed(boolean cold) {
     var shape = new Shape(6, 2, PRODUCTION_CELL, new int[0]);
     int shards = shape.k() + shape.m();
@@ -113,7 +112,7 @@ public final class ErasureFigures {
     apart.run(0);
     libraries.run(0);
     if (!Arrays.equals(sums[0], sums[1]) || !Arrays.equals(sums[0], sums[2])) {
-      throw new IllegalStateException("the sums are not the same");
+      throw new IllegalStateException("Checksums differ");
     }
     long bytes = (long) shape.k() * PRODUCTION_CELL;
     var rates = measure(stripes, bytes, fused, apart, libraries);
@@ -131,7 +130,7 @@ public final class ErasureFigures {
         rates[1].median() / rates[2].median());
   }
 
-  /// Against a coder without vectors, which the processor limits and not the memory.
+  /// Compares with a scalar encoder, which is CPU-bound instead of memory-bound.
   private static void compareTable() {
     var shape = new Shape(6, 2, PRODUCTION_CELL, new int[0]);
     var ours = shape.stripe(0);
@@ -142,7 +141,7 @@ public final class ErasureFigures {
     for (int i = 0; i < shape.m(); i++) {
       int end = OFFSET + PRODUCTION_CELL;
       if (!Arrays.equals(theirs[i], OFFSET, end, ours[shape.k() + i], OFFSET, end)) {
-        throw new IllegalStateException("the table coder computed other bytes");
+        throw new IllegalStateException("Table coder output differs");
       }
     }
     long bytes = (long) shape.k() * PRODUCTION_CELL;
@@ -204,8 +203,7 @@ public final class ErasureFigures {
     return bytes / (double) elapsed;
   }
 
-  /// A geometry, a size, and what is to be computed: parity, or lost shards from the first k
-  /// others.
+  /// Computes parity if `lost` is empty, and otherwise the lost shards from the first k others.
   private record Shape(int k, int m, int cellBytes, List<Integer> lost) {
     Shape(int k, int m, int cellBytes, int[] lost) {
       this(k, m, cellBytes, Arrays.stream(lost).boxed().toList());
@@ -233,7 +231,7 @@ public final class ErasureFigures {
       }
     }
 
-    /// As [#code], with the CRC32C of every cell.
+    /// Encodes and computes the CRC32C of every cell.
     void codeAndSum(byte[][] shards, int tileBytes, int[] sums) {
       var running = new CRC32C[k + m];
       Arrays.setAll(running, _ -> new CRC32C());
@@ -269,8 +267,7 @@ public final class ErasureFigures {
       return pointers;
     }
 
-    /// The matrix from the sources to the targets, read off the codec itself: the code of a unit
-    /// vector is a column.
+    /// Derives the coding matrix from the codec: encoding a unit vector yields one column.
     byte[][] matrix() {
       int[] sources = sourceIndexes();
       int[] targets = targets();
@@ -295,7 +292,7 @@ public final class ErasureFigures {
       for (int i = 0; i < targets.length; i++) {
         var mine = MemorySegment.ofArray(shards[targets[i]]).asSlice(OFFSET, cellBytes);
         if (mine.mismatch(IsaL.cell(theirs, i, cellBytes)) >= 0) {
-          throw new IllegalStateException("the library computed other bytes");
+          throw new IllegalStateException("ISA-L output differs");
         }
       }
     }

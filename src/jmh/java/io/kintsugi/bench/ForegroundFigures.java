@@ -15,9 +15,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
-/// What clients feel of a full heal at default policy: p99 at half of the load that the node can
-/// take, with an origin's shards being mended and without, turn by turn. An operation's time begins
-/// when it was due, so that whoever waits for a turn counts too.
+/// Measures client p99 latency at half the maximum load, with and without a full-origin heal at the
+/// default policy. Latency counts from an operation's scheduled start, to avoid coordinated
+/// omission.
 public final class ForegroundFigures {
   private static final int CLIENTS = 16;
   private static final int OBJECTS = 256;
@@ -42,13 +42,12 @@ public final class ForegroundFigures {
     new Random(3).nextBytes(put);
   }
 
-  /// Latencies of one round, sorted.
+  /// Sorted latencies of one round.
   private record Round(long[] nanos, long[] gets, long[] puts, double perSecond) {
     double millis(double quantile) {
       return millis(nanos, quantile);
     }
 
-    /// The p99 of GETs, then of PUTs.
     String apart() {
       return String.format(Locale.ROOT, "%.0f + %.0f", millis(gets, 0.99), millis(puts, 0.99));
     }
@@ -58,11 +57,10 @@ public final class ForegroundFigures {
     }
   }
 
-  /// What one client did: how long it took, which, and when it was due.
   private record Done(long nanos, boolean put, long due) {}
 
-  /// @param arguments pairs (default 7), seconds of each round (60), GiB to mend (6), an empty
-  ///   folder
+  /// Arguments: round pairs (default 7), seconds per round (60), GiB to heal (6), an empty
+  /// directory.
   public static void main(String[] arguments) throws Exception {
     int pairs = arguments.length > 0 ? Integer.parseInt(arguments[0]) : 7;
     int seconds = arguments.length > 1 ? Integer.parseInt(arguments[1]) : 60;
@@ -93,7 +91,7 @@ public final class ForegroundFigures {
         half);
     load(half, seconds / 2);
     var ratios = new double[pairs];
-    // The first pair warms up: heals too are compiled while they run.
+    // The first pair warms up the JIT for the heal path.
     for (int pair = -1; pair < pairs; pair++) {
       var without = scanned(half, seconds);
       long began = System.nanoTime();
@@ -108,7 +106,7 @@ public final class ForegroundFigures {
       }
       System.out.printf(
           Locale.ROOT,
-          "%s  p50 %.1f -> %.1f ms  p99 %.1f -> %.1f ms (GET + PUT %s -> %s)  ratio %.2f  %d shards mended in %.0f s%s%n",
+          "%s  p50 %.1f -> %.1f ms  p99 %.1f -> %.1f ms (GET + PUT %s -> %s)  ratio %.2f  %d shards healed in %.0f s%s%n",
           pair < 0 ? "warm-up" : "pair " + pair,
           without.millis(0.5),
           with.millis(0.5),
@@ -146,8 +144,7 @@ public final class ForegroundFigures {
     }
   }
 
-  /// A round of load that has begun before its time is taken: meanwhile a quick scan sees what is
-  /// broken, and heals begin beside the clients.
+  /// Runs one round. A quick scan during its lead time finds the damage and starts the heals.
   private Round scanned(double perSecond, long seconds) throws Exception {
     try (var own = Executors.newSingleThreadExecutor()) {
       var round = own.submit(() -> load(perSecond, LEAD_SECONDS, seconds));
@@ -160,8 +157,8 @@ public final class ForegroundFigures {
     return load(perSecond, 0, seconds);
   }
 
-  /// @param perSecond how many operations become due; infinite: each as soon as the last has ended
-  /// @param leadSeconds before those that count
+  /// @param perSecond target rate, or infinity for a closed loop
+  /// @param leadSeconds unmeasured time at the start
   private Round load(double perSecond, long leadSeconds, long seconds) throws Exception {
     long begin = System.nanoTime();
     long counted = begin + TimeUnit.SECONDS.toNanos(leadSeconds);
@@ -205,11 +202,11 @@ public final class ForegroundFigures {
     }
   }
 
-  /// Whether it was a PUT.
+  /// Runs one operation and returns whether it was a PUT.
   private boolean operate(Random random) throws Exception {
     boolean puts = random.nextInt(10) < PUTS_IN_TEN;
     if (puts) {
-      // Names come round again, so that the catalog does not grow with the length of the run.
+      // Reuse keys so that the catalog does not grow with the run time.
       node.s3().put("/hot/put-" + names.getAndIncrement() % 1000, put);
     } else {
       var got = node.s3().get("/hot/" + random.nextInt(OBJECTS));
@@ -220,7 +217,7 @@ public final class ForegroundFigures {
     return puts;
   }
 
-  /// Removes the shards of the large objects that one origin has.
+  /// Deletes the large objects' shards from one origin.
   private int breakOrigin(int origin) throws IOException {
     try (var paths = Files.walk(data.resolve("origins/disk-" + origin + "/objects"))) {
       var shards =
@@ -240,7 +237,7 @@ public final class ForegroundFigures {
   }
 
   private void awaitHealed() throws Exception {
-    // Between two heals there may be a moment without one.
+    // There may be short idle gaps between heals.
     for (int calm = 0; calm < 20; calm++) {
       if (isHealing()) {
         calm = 0;

@@ -17,11 +17,9 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/// The loss of all that one origin of eight holds, mended by a node at default policy, against
-/// `snapraid fix` of one data disk of six with two of parity, over the same files and in the same
-/// run, turn by turn. The node's time begins when a quick scan is asked for and ends when that scan
-/// is over and nothing is left to mend: by then all was compared with its manifest, flushed and
-/// read back.
+/// Compares healing one lost origin of eight, at the default policy, with `snapraid fix` of one
+/// disk in a 6+2 array. The node's time runs from the start of a quick scan until all shards are
+/// rebuilt, flushed and read back.
 public final class HealFigures {
   private static final int LARGE_FILES = 256;
   private static final int LARGE_BYTES = 8 << 20;
@@ -37,7 +35,7 @@ public final class HealFigures {
   private final Path data;
   private final Snapraid snapraid;
 
-  /// One for all questions: making one costs more than it asks.
+  /// Reused, because connecting costs more than the queries.
   private final Connection database;
 
   private HealFigures(BenchNode node, Path data, Snapraid snapraid, Connection database) {
@@ -47,8 +45,8 @@ public final class HealFigures {
     this.database = database;
   }
 
-  /// @param arguments `large`, `small` or `both` (default), by how much to divide the number of
-  ///   files (default 1), then an empty folder
+  /// Arguments: `large`, `small` or `both` (default), a divisor for the file count (1), an empty
+  /// directory.
   public static void main(String[] arguments) throws Exception {
     var which = arguments.length > 0 ? arguments[0] : "both";
     int part = arguments.length > 1 ? Integer.parseInt(arguments[1]) : 1;
@@ -62,9 +60,7 @@ public final class HealFigures {
         Runtime.getRuntime().availableProcessors(),
         Files.getFileStore(root).type());
     System.out.println(
-        "durability: the node flushes each rebuilt shard and its folder, reads it back, and commits"
-            + " with fsync, synchronous_commit and full_page_writes on; snapraid as it is, and a"
-            + " sync of its disk apart");
+        "durability: the node flushes each rebuilt shard and its directory, reads it back, and commits with fsync, synchronous_commit and full_page_writes on; snapraid uses its defaults, with sync timed separately");
     try {
       for (boolean large : new boolean[] {true, false}) {
         if (which.equals("both") || which.equals(large ? "large" : "small")) {
@@ -112,19 +108,19 @@ public final class HealFigures {
     boolean cold = Peers.dropCaches();
     System.out.printf(
         "%d files of %s; page cache %s before each%n",
-        files, large ? "8 MiB" : "4 to 64 KiB", cold ? "dropped" : "as it is");
-    // A node has been up for long when a disk dies: the compiler of its JVM is done.
+        files, large ? "8 MiB" : "4 to 64 KiB", cold ? "dropped" : "not dropped");
+    // Warm up the JIT, since disks usually fail on long-running nodes.
     for (int disk = 8; disk > 8 - WARM_UPS; disk--) {
       heal(disk);
     }
-    System.out.println("so much to warm up");
+    System.out.println("warm-up finished");
     var ours = new double[TURNS];
     var theirs = new double[TURNS];
     for (int turn = 0; turn < TURNS; turn++) {
       ours[turn] = heal(1 + turn);
       theirs[turn] = fix(turn, files, large);
       System.out.printf(
-          Locale.ROOT, "turn %d  snapraid to ours %.2f%n", turn, theirs[turn] / ours[turn]);
+          Locale.ROOT, "round %d  snapraid to ours %.2f%n", turn, theirs[turn] / ours[turn]);
     }
     Arrays.sort(ours);
     Arrays.sort(theirs);
@@ -136,7 +132,6 @@ public final class HealFigures {
         theirs[TURNS / 2] / ours[TURNS / 2]);
   }
 
-  /// One file or object of that number.
   private interface Writing {
     void write(int number) throws Exception;
   }
@@ -191,8 +186,7 @@ public final class HealFigures {
     double ofNode = (node.cpuMicros() - cpuOfNode) / 1e6;
     System.out.printf(
         Locale.ROOT,
-        "ours: %d files of %.0f MB lost; scan over after %.2f s, %d segments mended after %.2f s:"
-            + " %.0f/s, %.1f MB/s; CPU %.1f s, %.1f s of it the node's JVM%n",
+        "ours: %d files of %.0f MB lost; scan finished after %.2f s, %d segments healed after %.2f s: %.0f/s, %.1f MB/s; CPU %.1f s, node JVM %.1f s%n",
         files,
         bytes / MB,
         scanned,
@@ -204,12 +198,12 @@ public final class HealFigures {
         ofNode);
     var proof = node.scan("Deep");
     if (!proof.path("issues").isEmpty() || tasks == 0) {
-      throw new IllegalStateException("not all is mended: " + proof);
+      throw new IllegalStateException("Healing is incomplete: " + proof);
     }
     return seconds;
   }
 
-  /// Asked so often that it must cost the database nothing.
+  /// Polled frequently, so the query must be cheap.
   private boolean isMending() throws Exception {
     return number("SELECT count(*) FROM (SELECT FROM heal_task WHERE state = 'open' LIMIT 1) t")
         > 0;
@@ -241,7 +235,7 @@ public final class HealFigures {
     for (int number = 0; number < files; number++) {
       if (snapraid.diskOf(number) == disk
           && !Arrays.equals(Files.readAllBytes(snapraid.file(number)), file(large, number))) {
-        throw new IllegalStateException("snapraid gave other bytes for file " + number);
+        throw new IllegalStateException("SnapRAID restored wrong content for file " + number);
       }
     }
     System.out.printf(

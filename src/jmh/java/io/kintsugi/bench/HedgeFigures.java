@@ -7,8 +7,8 @@ import java.util.Arrays;
 import java.util.Random;
 import java.util.regex.Pattern;
 
-/// What clients feel of one slow origin of eight: the same GETs with all origins well, and with
-/// one, a mount by FUSE, of which each answer comes 1.5 s later. Then with it frozen, and thawed.
+/// Measures GET latency while one of eight origins, a FUSE mount, is healthy, delayed by 1.5 s,
+/// frozen and thawed.
 public final class HedgeFigures {
   private static final int OBJECTS = 100;
   private static final int OBJECT_BYTES = 1_000_000;
@@ -34,17 +34,17 @@ public final class HedgeFigures {
       System.out.printf(
           "%d GETs of %d bytes a line, one at a time, 6+2 over 8 origins%n",
           rounds * OBJECTS, OBJECT_BYTES);
-      long well = line(node, "all well", rounds);
+      long well = line(node, "baseline", rounds);
       mount.slow(SLOW_MILLIS);
       long slow = line(node, "one slow by " + SLOW_MILLIS + " ms", rounds);
       mount.slow(0);
-      well = Math.min(well, line(node, "quick again", rounds));
+      well = Math.min(well, line(node, "recovered", rounds));
       mount.freeze();
       line(node, "one frozen", rounds);
       mount.thaw();
       line(node, "thawed", rounds);
       System.out.printf(
-          "p99 slow / p99 well, the better of before and after: %.2f%n", (double) slow / well);
+          "p99 slow / p99 baseline (best of before and after): %.2f%n", (double) slow / well);
     }
   }
 
@@ -58,7 +58,7 @@ public final class HedgeFigures {
     return Files.writeString(data.resolve("kintsugi.toml"), toml);
   }
 
-  /// @return p99 in microseconds
+  /// Prints one result line and returns the p99 in microseconds.
   private static long line(BenchNode node, String when, int rounds) throws Exception {
     long reads = counted(node, "shard_reads_total");
     long hedged = counted(node, "hedged_reads_total");
@@ -93,7 +93,7 @@ public final class HedgeFigures {
     for (int i = 0; i < micros.length; i++) {
       long begin = System.nanoTime();
       if (node.s3().get("/hedge/o" + i % OBJECTS).length != OBJECT_BYTES) {
-        throw new IllegalStateException("not what was written");
+        throw new IllegalStateException("Unexpected object length");
       }
       micros[i] = (System.nanoTime() - begin) / 1_000;
     }

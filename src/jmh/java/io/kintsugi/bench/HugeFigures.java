@@ -13,8 +13,8 @@ import java.util.Random;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 
-/// One object of 20 GiB in and out of a node with a heap of 512 MiB: what the node's memory does on
-/// the way, and whether the same bytes come back.
+/// Uploads, downloads and verifies a 20 GiB object on a node with a 512 MiB heap, sampling its
+/// memory use.
 public final class HugeFigures {
   private static final int GIB = 20;
   private static final int PIECE_BYTES = 1 << 20;
@@ -25,7 +25,7 @@ public final class HugeFigures {
 
   private HugeFigures() {}
 
-  /// @param arguments GiB (default 20), then an empty folder
+  /// Arguments: object size in GiB (default 20), an empty directory.
   public static void main(String[] arguments) throws Exception {
     int gib = arguments.length > 0 ? Integer.parseInt(arguments[0]) : GIB;
     var data =
@@ -66,7 +66,7 @@ public final class HugeFigures {
             compare(got, new RepeatedBytes(piece, 0, size), size);
           }
         });
-    System.out.println("the same bytes came back");
+    System.out.println("content verified");
   }
 
   private static HttpRequest.BodyPublisher part(byte[] piece, int number) {
@@ -77,7 +77,6 @@ public final class HugeFigures {
         PART_BYTES);
   }
 
-  /// What is done while the node is watched.
   private interface Work {
     void run() throws Exception;
   }
@@ -122,7 +121,7 @@ public final class HugeFigures {
       int length = got.readNBytes(one, 0, one.length);
       var other = expected.readNBytes(length);
       if (!Arrays.equals(one, 0, length, other, 0, other.length)) {
-        throw new IllegalStateException("other bytes came back at " + at);
+        throw new IllegalStateException("Content differs at offset " + at);
       }
       at += length;
       if (length < one.length) {

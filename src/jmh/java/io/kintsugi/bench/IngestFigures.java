@@ -13,16 +13,14 @@ import java.util.Random;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 
-/// Large objects through S3 against `cp` of the same data and one third more, with `sync` of the
-/// files that came to be, on the same disk and in the same run, turn by turn and by as many
-/// clients. What is copied lies in the page cache, and so do the bodies that are put.
+/// Compares S3 uploads of large objects with `cp` and `sync` of 4/3 as much data (the 6+2
+/// overhead), on the same disk and with the same concurrency. Both read their input from memory.
 public final class IngestFigures {
   private static final int TURNS = 3;
   private static final long TURN_BYTES = 1L << 30;
   private static final int[] CLIENTS = {1, 4};
   private static final long[] SIZES = {64L << 20, 1L << 30};
 
-  /// More would not fit on small disks, and less is over too soon.
   private static final int PIECE_BYTES = 1 << 20;
 
   private static final double MB = 1e6;
@@ -38,7 +36,7 @@ public final class IngestFigures {
     new Random(7).nextBytes(piece);
   }
 
-  /// @param arguments an empty folder may be named; else a temporary one is made and removed
+  /// Optional argument: an empty directory (default temporary).
   public static void main(String[] arguments) throws Exception {
     var root =
         arguments.length > 0
@@ -68,7 +66,7 @@ public final class IngestFigures {
     puts(2, SIZES[0], 48);
     System.out.printf(
         Locale.ROOT,
-        "of a core for each MB: MD5 %.2f ms, SHA-256 of its shards %.2f ms%n",
+        "CPU time per MB: MD5 %.2f ms, SHA-256 of its shards %.2f ms%n",
         hashMillis("MD5"),
         hashMillis("SHA-256") * 8 / 6);
     for (long size : SIZES) {
@@ -78,7 +76,7 @@ public final class IngestFigures {
     }
   }
 
-  /// For each MB, at its best.
+  /// Returns the best hashing time per MB.
   private double hashMillis(String algorithm) throws Exception {
     var digest = MessageDigest.getInstance(algorithm);
     long bestNanos = Long.MAX_VALUE;
@@ -131,7 +129,7 @@ public final class IngestFigures {
     return String.join(" ", text);
   }
 
-  /// Seconds.
+  /// Returns the elapsed seconds.
   private double puts(int clients, long size, int count) throws Exception {
     var directory = "/bench/" + names++ + "/";
     var bytes = ByteBuffer.allocateDirect(PIECE_BYTES).put(piece).flip();
@@ -145,7 +143,6 @@ public final class IngestFigures {
         });
   }
 
-  /// The same mebibyte again and again, each with another beginning.
   private InputStream body(long size) {
     return new RepeatedBytes(piece, 0, size);
   }
@@ -177,7 +174,6 @@ public final class IngestFigures {
     return seconds;
   }
 
-  /// One operation of that number.
   private interface Operation {
     void run(int number) throws Exception;
   }

@@ -12,8 +12,8 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.SymbolLookup;
 import java.lang.invoke.MethodHandle;
 
-/// Intel's storage library, as the system installed it, by its fast entry over memory outside the
-/// heap: one product of a matrix and k cells.
+/// Foreign function binding to the system's Intel ISA-L, the baseline for erasure coding
+/// benchmarks.
 final class IsaL {
   private static final int TABLE_BYTES = 32;
   private static final MethodHandle INIT =
@@ -53,7 +53,7 @@ final class IsaL {
     }
   }
 
-  /// CRC32C of one cell, as the product means it.
+  /// Returns the same value as `java.util.zip.CRC32C`.
   static int sum(MemorySegment cell, int cellBytes) {
     try {
       return ~(int) SUM.invokeExact(cell, cellBytes, -1);
@@ -62,7 +62,7 @@ final class IsaL {
     }
   }
 
-  /// The array of pointers that the library wants, to cells at multiples of 64.
+  /// Allocates 64-byte-aligned cells and returns the array of pointers to them.
   static MemorySegment cells(int count, int cellBytes) {
     var pointers = Arena.global().allocate(MemoryLayout.sequenceLayout(count, ADDRESS));
     for (int i = 0; i < count; i++) {

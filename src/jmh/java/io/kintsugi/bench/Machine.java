@@ -4,18 +4,18 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/// What the whole machine did.
+/// Reads host-wide CPU usage from `/proc/stat`.
 final class Machine {
   private static final int TICK_MICROS = 10_000;
 
   private Machine() {}
 
-  /// What the processors spent on anything since the machine was started.
+  /// Returns the non-idle time of all CPUs since boot.
   static long busyMicros() throws IOException {
     var fields = Files.readString(Path.of("/proc/stat")).lines().findFirst().orElseThrow();
     var ticks = fields.strip().split(" +");
     long busy = 0;
-    // user, nice, system, then idle and waiting, then interrupts
+    // user, nice, system, irq, softirq
     for (int i : new int[] {1, 2, 3, 6, 7}) {
       busy += Long.parseLong(ticks[i]);
     }

@@ -14,9 +14,8 @@ import java.util.Locale;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 
-/// A quick scan of objects that are files, 6+2: eight names each. The rows are made by SQL and the
-/// files are empty ones of the right length: a quick scan looks at names and sizes, and so at
-/// nothing that is missing here.
+/// Measures a quick scan of 6+2 objects stored as shard files. Rows are generated in SQL and the
+/// files are sparse, which is enough because a quick scan only checks names and sizes.
 public final class NameFigures {
   private static final int OBJECTS = 100_000;
   private static final int SHARDS = 8;
@@ -58,7 +57,7 @@ public final class NameFigures {
     this.data = data;
   }
 
-  /// @param arguments how many objects (default 100,000), then an empty folder
+  /// Arguments: object count (default 100,000), an empty directory.
   public static void main(String[] arguments) throws Exception {
     int objects = arguments.length > 0 ? Integer.parseInt(arguments[0]) : OBJECTS;
     var data =
@@ -123,7 +122,7 @@ public final class NameFigures {
         node.residentBytes() >> 20);
   }
 
-  /// The origins in the order of their names, as the rows have them.
+  /// Numbers the origins by name, as the SQL does.
   private void makeFiles(int objects) throws Exception {
     try (var threads = Executors.newFixedThreadPool(2)) {
       for (int origin = 0; origin < SHARDS; origin++) {
@@ -135,7 +134,7 @@ public final class NameFigures {
       }
       threads.shutdown();
       if (!threads.awaitTermination(20, TimeUnit.MINUTES)) {
-        throw new IllegalStateException("the files were not made");
+        throw new IllegalStateException("Timed out creating the files");
       }
     }
   }

@@ -46,16 +46,15 @@ import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.function.ToDoubleFunction;
 
-/// Small objects at the `object` contract, without HTTP: packs against one file per copy in the
-/// same process and run, in interleaved rounds. Everything below is real: origins, disk,
-/// PostgreSQL.
+/// Compares packs with one file per replica for small objects. Calls the object verticle on the
+/// bus, bypassing HTTP, with real origins and PostgreSQL.
 public final class ObjectFigures {
   private static final int ORIGINS = 8;
   private static final int BODY_BYTES = 4 << 10;
   private static final long ROUND_NANOS = TimeUnit.SECONDS.toNanos(4);
   private static final int ROUNDS = 3;
 
-  /// After so many rounds the compiler no longer takes one of the cores.
+  /// Enough for JIT compilation to finish.
   private static final int WARM_UPS = 10;
 
   private static final int[] CLIENTS = {1, 32, 128};
@@ -78,7 +77,7 @@ public final class ObjectFigures {
     keyFile = key.toString();
   }
 
-  /// Asks in the place of an edge.
+  /// Sends requests as a gateway would.
   private static final class Driver extends VerticleBase {
     private static final Buffer BODY = body();
     private RuntimeEnvironment env;
@@ -136,7 +135,7 @@ public final class ObjectFigures {
       listening.future().await(10, TimeUnit.SECONDS);
     }
 
-    /// Keeps so many under way until the time is over; gives how many were done.
+    /// Keeps `clients` operations in flight for one round and returns how many completed.
     long round(int clients, IntFunction<Future<?>> operation) throws Exception {
       Promise<Long> promise = Promise.promise();
       context.runOnContext(_ -> {
@@ -185,7 +184,7 @@ public final class ObjectFigures {
     }
   }
 
-  /// @param arguments an empty folder may be named; else a temporary one is made and removed
+  /// Optional argument: an empty directory (default temporary).
   public static void main(String[] arguments) throws Exception {
     var data =
         arguments.length > 0
@@ -299,17 +298,16 @@ public final class ObjectFigures {
         median(rounds, Puts::machineMicros));
   }
 
-  /// @param cpuMicros of this process for each
-  /// @param machineMicros of all processes for each, which says something if nothing else runs
+  /// @param cpuMicros CPU time of this process per operation
+  /// @param machineMicros host CPU time per operation; only meaningful on an otherwise idle host
   private record Puts(
       String prefix, long done, double rate, double cpuMicros, double machineMicros) {}
 
-  /// What the processors spent on anything since the machine was started.
   private static double machineMicros() throws IOException {
     var fields = Files.readString(Path.of("/proc/stat")).lines().findFirst().orElseThrow();
     var ticks = fields.strip().split(" +");
     long busy = 0;
-    // user, nice, system, then idle and waiting, then interrupts
+    // user, nice, system, irq, softirq
     for (int i : new int[] {1, 2, 3, 6, 7}) {
       busy += Long.parseLong(ticks[i]);
     }
@@ -368,9 +366,9 @@ public final class ObjectFigures {
     }
   }
 
-  /// What was flushed and committed so far, as origins and PostgreSQL count it.
+  /// Reads flush and commit counters from the origins and PostgreSQL.
   private static final class Counts {
-    /// A server process that is idle tells of its transactions within ten seconds.
+    /// An idle PostgreSQL backend publishes its statistics within ten seconds.
     private static final long TOLD_MILLIS = 10_500;
 
     private final PgConnectionConfig address;
@@ -386,7 +384,6 @@ public final class ObjectFigures {
           usage.counts().forEach((name, count) -> flushes += name.contains("flushes") ? count : 0));
     }
 
-    /// Both tell of what they did a moment later.
     Now now() throws Exception {
       Thread.sleep(TOLD_MILLIS);
       try (var connection =

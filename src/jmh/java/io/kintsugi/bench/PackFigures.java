@@ -19,16 +19,15 @@ import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 
-/// A quick scan of a million packed objects of 4 KiB by a real node. The rows are made by SQL and
-/// the packs are empty files of the right length: a quick scan looks at names and sizes, and so at
-/// nothing that is missing here.
+/// Measures a quick scan of a million packed 4 KiB objects. Rows are generated in SQL and the packs
+/// are sparse, which is enough because a quick scan only checks names and sizes.
 public final class PackFigures {
   private static final int OBJECTS = 1_000_000;
   private static final int ORIGINS = 8;
   private static final int RECORD_BYTES = 5_184;
   private static final int RECORDS_PER_PACK = (64 << 20) / RECORD_BYTES;
 
-  /// So many objects in a row go to the same origins.
+  /// Number of consecutive objects placed on the same origins.
   private static final int TOGETHER = 100;
 
   private static final Pattern HIGH_WATER = Pattern.compile("VmHWM:\\s+([0-9]+) kB");
@@ -73,7 +72,7 @@ public final class PackFigures {
     this.node = node;
   }
 
-  /// @param arguments how many objects; default: a million
+  /// Optional argument: object count (default one million).
   public static void main(String[] arguments) throws Exception {
     int objects = arguments.length > 0 ? Integer.parseInt(arguments[0]) : OBJECTS;
     var data = Files.createTempDirectory("kintsugi-bench");
@@ -127,7 +126,7 @@ public final class PackFigures {
     var response = ask("/api/v1/standing", null).replaceAll("\\s+", " ");
     System.out.printf(
         Locale.ROOT,
-        "standing, %s: %.1f s; %s%n",
+        "durability, %s: %.1f s; %s%n",
         which,
         (System.nanoTime() - began) / 1e9,
         response);
@@ -148,7 +147,7 @@ public final class PackFigures {
     }
   }
 
-  /// As long as the fullest origin needs them.
+  /// Gives every origin as many packs as the fullest one needs.
   private int makePacks(int objects) throws IOException {
     int packs = 0;
     try (var origins = Files.list(data.resolve("origins"))) {
@@ -173,7 +172,7 @@ public final class PackFigures {
     var body = "{\"strategy\":{\"type\":\"Full\",\"mode\":\"Quick\"}}";
     var id = SCAN_ID.matcher(ask("/admin/scan/start", body));
     if (!id.find()) {
-      throw new IllegalStateException("no scan began");
+      throw new IllegalStateException("The scan did not start");
     }
     String status;
     do {

@@ -6,13 +6,13 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 
-/// Programs to compare with, and the state of the machine that both sides begin with.
+/// Runs external commands for benchmarks and drops the page cache between rounds.
 final class Peers {
   private static final Path DROP_CACHES = Path.of("/proc/sys/vm/drop_caches");
 
   private Peers() {}
 
-  /// Runs a command to its end; its output.
+  /// Runs a command and returns its output. Throws if it fails.
   static String run(List<String> command) throws Exception {
     var process = new ProcessBuilder(command).redirectErrorStream(true).start();
     var output = new String(process.getInputStream().readAllBytes());
@@ -26,14 +26,14 @@ final class Peers {
     return run(Arrays.asList(command));
   }
 
-  /// How long it took, in seconds.
+  /// Runs a command and returns its duration in seconds.
   static double seconds(List<String> command) throws Exception {
     long began = System.nanoTime();
     run(command);
     return (System.nanoTime() - began) / 1e9;
   }
 
-  /// Writes out what waits, and forgets what was read; false if this user may not.
+  /// Syncs and drops the page cache. Returns false without permission to drop it.
   static boolean dropCaches() throws Exception {
     run("sync");
     if (!Files.isWritable(DROP_CACHES)) {

@@ -2,13 +2,14 @@ package io.kintsugi.bench;
 
 import java.io.InputStream;
 
-/// A piece again and again up to an end, each time with its number over its first eight bytes.
+/// Input stream that repeats one chunk, replacing its first eight bytes with the repetition's
+/// index.
 final class RepeatedBytes extends InputStream {
   private final byte[] piece;
   private final long end;
   private long at;
 
-  /// @param from a multiple of the piece's length
+  /// @param from start position, a multiple of the chunk length
   RepeatedBytes(byte[] piece, long from, long end) {
     this.piece = piece.clone();
     at = from;

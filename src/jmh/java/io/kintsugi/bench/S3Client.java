@@ -19,7 +19,7 @@ import java.util.function.IntFunction;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 
-/// Just enough of S3 to put and get: SigV4 in headers over an unsigned payload, path style.
+/// Minimal path-style S3 client for benchmarks, using SigV4 with unsigned payloads.
 final class S3Client {
   private static final String REGION = "us-east-1";
   private static final DateTimeFormatter STAMP =
@@ -59,7 +59,7 @@ final class S3Client {
     return response.body();
   }
 
-  /// Puts an object in parts, one after the other.
+  /// Uploads the parts of a multipart upload sequentially.
   void putParts(String path, int parts, IntFunction<HttpRequest.BodyPublisher> body)
       throws Exception {
     var begun = text(signed("POST", path, "uploads=").POST(HttpRequest.BodyPublishers.noBody()));
@@ -90,7 +90,7 @@ final class S3Client {
     return response;
   }
 
-  /// The body as it comes.
+  /// Returns the object's content as a stream.
   InputStream open(String path) throws Exception {
     var request = signed("GET", path).GET().build();
     var response = http.send(request, HttpResponse.BodyHandlers.ofInputStream());
@@ -100,12 +100,12 @@ final class S3Client {
     return response.body();
   }
 
-  /// @param path with nothing in it that must be escaped
+  /// @param path must not need escaping
   private HttpRequest.Builder signed(String method, String path) throws GeneralSecurityException {
     return signed(method, path, "");
   }
 
-  /// @param query with its names in order and nothing in it that must be escaped
+  /// @param query must be sorted by name and not need escaping
   private HttpRequest.Builder signed(String method, String path, String query)
       throws GeneralSecurityException {
     var request = HttpRequest.newBuilder(base.resolve(query.isEmpty() ? path : path + "?" + query));
@@ -113,12 +113,12 @@ final class S3Client {
     return request;
   }
 
-  /// A connection for one thread.
+  /// Opens a connection for use by one thread.
   S3Connection connect() throws IOException {
     return new S3Connection(this, base);
   }
 
-  /// What a request needs besides its host.
+  /// Returns the signature headers for a request.
   Map<String, String> headers(String method, String path, String query)
       throws GeneralSecurityException {
     var stamp = STAMP.format(Instant.now());

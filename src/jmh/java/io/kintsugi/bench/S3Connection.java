@@ -12,8 +12,8 @@ import java.nio.channels.SocketChannel;
 import java.security.GeneralSecurityException;
 import java.util.regex.Pattern;
 
-/// One blocking connection that puts and gets, for benchmarks in which the clients share the cores
-/// with the node: the JDK's HTTP client takes so much of them that it is what would be measured.
+/// Lightweight blocking S3 connection. When clients share CPUs with the node, the JDK HTTP client's
+/// overhead would dominate the measurement.
 final class S3Connection implements AutoCloseable {
   private static final Pattern LENGTH = Pattern.compile("(?i)\r\ncontent-length: (\\d+)");
   private static final String HEAD_END = "\r\n\r\n";
@@ -30,7 +30,7 @@ final class S3Connection implements AutoCloseable {
     channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
   }
 
-  /// Puts an object that is one piece so many times, at least once.
+  /// Uploads `chunk` repeated `times` times (at least once).
   void put(String path, ByteBuffer piece, long times) throws IOException, GeneralSecurityException {
     send(head("PUT", path, piece.remaining() * times), piece.duplicate());
     for (long sent = 1; sent < times; sent++) {
@@ -39,7 +39,7 @@ final class S3Connection implements AutoCloseable {
     answer(path);
   }
 
-  /// Reads an object to its end; its length in bytes.
+  /// Downloads and discards an object, returning its size in bytes.
   long get(String path) throws IOException, GeneralSecurityException {
     send(head("GET", path, 0));
     return answer(path);
@@ -81,7 +81,7 @@ final class S3Connection implements AutoCloseable {
   private int receive() throws IOException {
     int read = channel.read(incoming.clear());
     if (read < 0) {
-      throw new EOFException("the node hung up");
+      throw new EOFException("The node closed the connection");
     }
     return read;
   }

@@ -16,9 +16,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 
-/// A real node over S3 against the disk under it in the same run: large objects in MB/s, small ones
-/// in operations per second. The floor writes what the shards of an object hold, as new files that
-/// are flushed with their folder, and does nothing else.
+/// Measures S3 throughput for large and small objects. The baseline writes the same shard files
+/// directly to the disk, with an fsync of each file and its directory.
 public final class S3Figures {
   private static final int LARGE_BYTES = 64 << 20;
   private static final int SMALL_BYTES = 4 << 10;
@@ -27,10 +26,10 @@ public final class S3Figures {
   private static final int M = 2;
   private static final long ROUND_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-  /// A fresh JVM compiles for about this long before its figures stand still.
+  /// Time for JIT compilation to finish.
   private static final long WARM_UP_NANOS = TimeUnit.SECONDS.toNanos(20);
 
-  /// So that a fast disk is not filled within a round.
+  /// Keeps a fast disk from filling up within a round.
   private static final int LARGE_PER_CLIENT_MAX = 12;
 
   private static final int SMALL_PER_CLIENT_MAX = 20_000;
@@ -44,12 +43,11 @@ public final class S3Figures {
     this.s3 = s3;
   }
 
-  /// One operation; `number` tells the clients' turns apart.
   private interface Operation {
     void run(int client, int number) throws Exception;
   }
 
-  /// @param arguments an empty folder may be named; else a temporary one is made and removed
+  /// Optional argument: an empty directory (default temporary).
   public static void main(String[] arguments) throws Exception {
     var data =
         arguments.length > 0
@@ -79,7 +77,7 @@ public final class S3Figures {
     var large = random(LARGE_BYTES);
     s3.put("/bench/warm", large);
     if (!Arrays.equals(s3.get("/bench/warm"), large)) {
-      throw new IllegalStateException("other bytes came back");
+      throw new IllegalStateException("Downloaded content differs");
     }
     rate(
         2,
@@ -164,7 +162,7 @@ public final class S3Figures {
     return "/bench/" + kind + "/" + clients + "/" + client + "-" + number;
   }
 
-  /// Operations per second over all clients.
+  /// Returns operations per second across all clients.
   private static double rate(int clients, int perClientMax, Operation operation) throws Exception {
     return rate(clients, perClientMax, ROUND_NANOS, operation);
   }

@@ -10,9 +10,8 @@ import java.util.Locale;
 import java.util.Random;
 import java.util.regex.Pattern;
 
-/// A scan of every byte against what the disk under it gives to fio, which reads the same files
-/// past the page cache in the same run, turn by turn, and against `snapraid scrub` of the same
-/// objects as files.
+/// Measures deep scan throughput. Each round also runs fio with direct I/O on the same files, and
+/// `snapraid scrub` on the same data.
 public final class ScanFigures {
   private static final int OBJECT_BYTES = 64 << 20;
   private static final int TURNS = 5;
@@ -20,7 +19,7 @@ public final class ScanFigures {
 
   private ScanFigures() {}
 
-  /// @param arguments GiB of objects (default 4), then an empty folder (default a temporary one)
+  /// Arguments: GiB of objects (default 4), and an empty directory (default temporary).
   public static void main(String[] arguments) throws Exception {
     int gib = arguments.length > 0 ? Integer.parseInt(arguments[0]) : 4;
     var data =
@@ -70,7 +69,7 @@ public final class ScanFigures {
       }
       double floor = fio(origins);
       Peers.dropCaches();
-      // It reads as much: the same data, and as much parity.
+      // SnapRAID reads the same amount of data and parity.
       double scrub = bytes / GB / snapraid.seconds("-p", "full", "scrub");
       if (turn >= 0) {
         scans[turn] = rate;
@@ -81,7 +80,7 @@ public final class ScanFigures {
           Locale.ROOT,
           "%s scan %.2f GB/s  fio %.2f GB/s  ratio %.2f  snapraid scrub %.2f GB/s  ratio %.2f"
               + "  page cache %+d MB  node %d MB%n",
-          turn < 0 ? "warm-up" : "turn " + turn,
+          turn < 0 ? "warm-up" : "round " + turn,
           rate,
           floor,
           rate / floor,
@@ -119,7 +118,7 @@ public final class ScanFigures {
     return path.toFile().length();
   }
 
-  /// A reader for each origin, all at once, a mebibyte at a time.
+  /// Runs one concurrent reader per origin with 1 MiB reads, and returns GB/s.
   private static double fio(List<Path> origins) throws Exception {
     var command =
         new ArrayList<>(
@@ -144,7 +143,7 @@ public final class ScanFigures {
       throw new IllegalStateException("fio: " + output);
     }
     var line = output.lines().filter(l -> Pattern.matches("\\d;fio-.*", l)).findFirst();
-    // The seventh field of the terse form is the bandwidth of reads in KiB/s.
+    // Field 7 of the terse output is the read bandwidth in KiB/s.
     return Long.parseLong(line.orElseThrow().split(";")[6]) * 1024 / GB;
   }
 

@@ -13,28 +13,27 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/// Objects of 4 KiB from 32 clients through S3: a node with packs against one with a file for each
-/// copy, in the same run, turn by turn.
+/// Measures S3 throughput for 4 KiB objects from 32 clients, alternating between a node with packs
+/// and a node with one file per replica.
 public final class SmallFigures {
   private static final int CLIENTS = 32;
   private static final int BODY_BYTES = 4 << 10;
   private static final int TURNS = 5;
   private static final int TURN_OBJECTS = 8_000;
 
-  /// After so many the compiler of a node has little left to do.
+  /// Enough for JIT compilation to finish.
   private static final int WARM_UP_OBJECTS = 60_000;
 
-  /// Origins tell of their flushes once a second.
+  /// Origins publish their flush counters once per second.
   private static final long TOLD_MILLIS = 1_500;
 
   private SmallFigures() {}
 
-  /// One operation on the object of that number.
   private interface Operation {
     void run(S3Connection connection, int number) throws Exception;
   }
 
-  /// @param cpuMicros of the whole machine for each, the clients too
+  /// @param cpuMicros host CPU time per operation, including the clients
   private record Round(double rate, double cpuMicros) {
     @Override
     public String toString() {
@@ -42,14 +41,13 @@ public final class SmallFigures {
     }
   }
 
-  /// @param arguments a folder on the disk that is to be used; else the temporary one
+  /// Optional argument: a directory on the disk to measure.
   public static void main(String[] arguments) throws Exception {
     var parent =
         Path.of(arguments.length > 0 ? arguments[0] : System.getProperty("java.io.tmpdir"));
     var root = Files.createTempDirectory(parent, "kintsugi-bench");
     System.out.println(
-        "durability: three copies; a PUT is answered after they are flushed and PostgreSQL has"
-            + " committed (fsync, synchronous_commit, full_page_writes on)");
+        "durability: three replicas; a PUT is acknowledged after they are flushed and PostgreSQL has committed (fsync, synchronous_commit, full_page_writes on)");
     try (var packs = start(root, true);
         var files = start(root, false)) {
       compare(packs, files);
@@ -96,7 +94,7 @@ public final class SmallFigures {
 
   private static void get(S3Connection connection, int number) throws Exception {
     if (connection.get("/bench/warm/" + number) != BODY_BYTES) {
-      throw new IllegalStateException("object " + number + " has another length");
+      throw new IllegalStateException("Unexpected length of object " + number);
     }
   }
 

@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/// Snapraid over six disks of data and two of parity, which are folders of one disk here.
+/// Runs SnapRAID with six data and two parity disks, simulated by directories on one disk.
 final class Snapraid {
   private static final int DATA_DISKS = 6;
   private static final int PARITY_DISKS = 2;
@@ -15,7 +15,7 @@ final class Snapraid {
   private final Path root;
   private final Path config;
 
-  /// @param root an empty folder
+  /// @param root an empty directory
   Snapraid(Path root) throws IOException {
     this.root = root;
     var lines = new ArrayList<String>();
@@ -31,7 +31,7 @@ final class Snapraid {
     config = Files.write(root.resolve("snapraid.conf"), lines);
   }
 
-  /// Files lie on its disks in turns.
+  /// Files are assigned to disks round-robin.
   int diskOf(int number) {
     return number % DATA_DISKS;
   }
@@ -44,7 +44,7 @@ final class Snapraid {
     return disk(diskOf(number)).resolve("file-" + number);
   }
 
-  /// How long one of its commands took, in seconds.
+  /// Runs a command and returns its duration in seconds.
   double seconds(String... arguments) throws Exception {
     var command =
         new ArrayList<>(List.of("snapraid", "--test-skip-device", "-c", config.toString()));

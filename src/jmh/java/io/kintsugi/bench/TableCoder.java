@@ -1,7 +1,7 @@
 package io.kintsugi.bench;
 
-/// Reed-Solomon as it is mostly written where there are no vectors: a table of all products, and
-/// one look-up for each byte and coefficient.
+/// Conventional scalar Reed-Solomon encoder, used as a baseline: one multiplication table lookup
+/// per byte and coefficient.
 final class TableCoder {
   private static final int POLYNOMIAL = 0x11d;
   private static final byte[][] PRODUCTS = products();
@@ -12,7 +12,8 @@ final class TableCoder {
     this.matrix = matrix;
   }
 
-  /// Writes the rows' sums over `[offset, offset + cellBytes)` of the first cells into the targets.
+  /// Multiplies the matrix by `[offset, offset + cellBytes)` of the cells and writes to the
+  /// targets.
   void multiply(byte[][] cells, byte[][] targets, int offset, int cellBytes) {
     int end = offset + cellBytes;
     for (int j = 0; j < matrix[0].length; j++) {

@@ -23,14 +23,17 @@ import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
-/// Each driver against its server's own client: one large file up and down, in turns, against the
-/// same server on loopback in the same run; medians. Nobody flushes. Both sign SMB by the same
-/// algorithm; what its client does without is told beside it.
+/// Compares each driver's upload and download time for one large file with that of the protocol's
+/// standard client.
+///
+/// Runs alternate against the same loopback server without flushing, and medians are reported. SMB
+/// is compared with the same signing algorithm; smbclient's GMAC and unsigned times are printed for
+/// reference.
 public final class DriverFigures {
   private static final int ROUNDS = 3;
   private static final int PIECE_BYTES = 1 << 20;
 
-  /// As the driver's library signs.
+  /// The signing algorithm that SMBJ uses.
   private static final List<String> SIGNED =
       List.of("--client-protection=sign", "--option=client smb3 signing algorithms=AES-128-CMAC");
 
@@ -200,7 +203,7 @@ public final class DriverFigures {
         file.write(piece.flip());
       }
       if (!driver.canAppend()) {
-        // An object is there only once it is whole.
+        // An S3 object is not stored until it is flushed.
         file.flush();
       }
     }
@@ -233,7 +236,7 @@ public final class DriverFigures {
       process.getOutputStream().close();
       var said = new String(process.getInputStream().readAllBytes());
       if (!process.waitFor(5, TimeUnit.MINUTES) || process.exitValue() != 0) {
-        throw new IOException(Arrays.toString(command) + " said " + said);
+        throw new IOException(Arrays.toString(command) + " failed: " + said);
       }
     };
   }

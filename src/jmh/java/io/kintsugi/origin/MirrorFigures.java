@@ -14,8 +14,8 @@ import java.util.Comparator;
 import java.util.Locale;
 import java.util.Random;
 
-/// What it costs to keep copies equal: how fast content is cut, against the memory of this machine,
-/// and what goes over the wire to real servers for one small change in a long file.
+/// Measures chunking throughput relative to memory bandwidth, and the network traffic of syncing a
+/// small edit in a large file to real servers.
 public final class MirrorFigures {
   private static final int CUT_BYTES = 256 << 20;
   private static final int ROUNDS = 5;
@@ -71,10 +71,10 @@ public final class MirrorFigures {
           System.arraycopy(bytes, 0, copy, 0, CUT_BYTES);
           return copy[CUT_BYTES - 1];
         });
-    double cut = speed("cut, array", () -> cut(ByteBuffer.wrap(bytes), sizes));
-    speed("cut, direct buffer", () -> cut(direct.duplicate(), sizes));
-    speed("cut and hashed", () -> recipe(ByteBuffer.wrap(bytes), sizes));
-    System.out.printf(Locale.ROOT, "cut / memory, read: %.2f%n%n", cut / read);
+    double cut = speed("chunking, array", () -> cut(ByteBuffer.wrap(bytes), sizes));
+    speed("chunking, direct", () -> cut(direct.duplicate(), sizes));
+    speed("chunking and hashing", () -> recipe(ByteBuffer.wrap(bytes), sizes));
+    System.out.printf(Locale.ROOT, "chunking / memory read: %.2f%n%n", cut / read);
   }
 
   private static long sum(byte[] bytes) {
@@ -116,7 +116,7 @@ public final class MirrorFigures {
 
   private static void traffic(MirrorBed bed, long sizeBytes) throws Exception {
     System.out.printf(
-        Locale.ROOT, "%d MiB; bytes in thousands; share: wire of file%n", sizeBytes >> 20);
+        Locale.ROOT, "%d MiB; sizes in kB; share is network bytes / file size%n", sizeBytes >> 20);
     System.out.printf(
         Locale.ROOT,
         "%-6s %-12s %-8s %10s %9s %9s %9s %9s %8s %7s%n",
@@ -141,11 +141,11 @@ public final class MirrorFigures {
           () -> MirrorBed.overwrite(bed.right(), sizeBytes / 3, random(kind.hashCode())));
       row(bed, kind, "insertion", () -> bed.insert(sizeBytes / 5, random(kind.hashCode() + 1)));
       if (!kind.equals("s3")) {
-        // What is done behind its server's back leaves an object's tag as it was.
+        // Editing the S3 server's backing file would not change the object's ETag.
         row(
             bed,
             kind,
-            "from outside",
+            "external",
             () -> MirrorBed.overwrite(bed.copy(kind), sizeBytes / 2, random(kind.hashCode() + 2)));
       }
     }

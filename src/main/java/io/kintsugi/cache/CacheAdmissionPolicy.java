@@ -4,16 +4,14 @@ import io.kintsugi.cache.CacheConfig.Mode;
 import io.kintsugi.core.Pure;
 import java.util.Locale;
 
-/// Decides whether a copy of a version is worth keeping, and says why.
+/// Decides whether an object version is admitted to the offline cache.
 @Pure
 final class CacheAdmissionPolicy {
-  /// One copy takes at most this share of the cache, lest it push out all others.
+  /// An entry may use at most 1/8 of the cache, so that it cannot evict all others.
   static final int LARGEST_SHARE = 8;
 
-  /// Room that is left to others on the cache's disk.
   static final long SPARE_BYTES = 1L << 30;
 
-  /// Why, or why not.
   enum Reason {
     WANTED,
     OFF,
@@ -21,7 +19,7 @@ final class CacheAdmissionPolicy {
     TOO_LARGE,
     THERE,
     DISK_FULL,
-    /// As many copies are being made as may be at a time.
+    /// The limit of concurrent cache writes is reached.
     BUSY;
 
     String word() {
@@ -31,10 +29,9 @@ final class CacheAdmissionPolicy {
 
   private CacheAdmissionPolicy() {}
 
-  /// @param remote some of its shards lie on an origin that is not local
-  /// @param there a copy exists or is being made
-  /// @param busy no further copy can be made now
-  /// @param freeBytes of the cache's disk
+  /// @param remote whether any shard is on a remote origin
+  /// @param alreadyCached whether an entry exists or is being written
+  /// @param freeBytes the free space on the cache disk
   static Reason decide(
       CacheConfig config,
       long sizeBytes,

@@ -4,17 +4,16 @@ import io.vertx.core.json.JsonObject;
 import java.nio.file.Path;
 import java.util.List;
 
-/// What this node's cache is told.
+/// The configuration of the offline cache.
 ///
-/// @param mode which objects are kept
-/// @param limitBytes of all copies together
+/// @param limitBytes the maximum total size of the cache files
 record CacheConfig(Path directory, Mode mode, long limitBytes) {
   private static final long USUAL_BYTES = 10_000_000_000L;
 
-  /// Which objects are kept.
+  /// Selects which objects are cached.
   enum Mode {
     OFF("off"),
-    /// Those with shards on origins that are not local.
+    /// Only objects with shards on remote origins.
     REMOTE("remote"),
     ALL("all");
 

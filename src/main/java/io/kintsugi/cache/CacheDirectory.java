@@ -12,14 +12,13 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/// The folder of the copies, as it lies on the disk: `<two digits>/<version id>`, and `.part`
-/// behind what is being written. Every call blocks. When a copy was last used is its file's time,
-/// so that the order survives a restart.
+/// Manages the cache files, stored as `<last two digits>/<version id>` with the suffix `.part`
+/// while incomplete. The modification time records the last use, so the LRU order survives
+/// restarts. All file operations block.
 final class CacheDirectory {
   private static final Pattern NAME = Pattern.compile("[0-9a-f]{32}");
   private static final int DIRECTORY_DIGITS = 2;
 
-  /// A copy that lies there.
   record Found(String versionId, long fileBytes, Instant used) {}
 
   private final Path directory;
@@ -28,8 +27,8 @@ final class CacheDirectory {
     this.directory = directory;
   }
 
-  /// What lies there, longest unused first; what was never finished, and what is none of ours, is
-  /// taken away or left alone.
+  /// Deletes incomplete files and returns the entries, least recently used first. Unrelated files
+  /// are ignored.
   List<Found> tidy() throws IOException {
     Files.createDirectories(directory);
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
@@ -72,7 +71,7 @@ final class CacheDirectory {
     return CacheFile.create(part, versionId, sizeBytes);
   }
 
-  /// The copy is whole: it can be found from now on.
+  /// Renames a completely written file to its final name.
   void finish(String versionId) throws IOException {
     Files.move(part(versionId), path(versionId));
   }
@@ -89,7 +88,7 @@ final class CacheDirectory {
     try {
       Files.setLastModifiedTime(path(versionId), FileTime.from(now));
     } catch (NoSuchFileException _) {
-      // It gave way to others meanwhile.
+      // The entry was evicted concurrently.
     }
   }
 

@@ -11,7 +11,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 
-/// A range of a copy on its way to whoever asked, block by verified block, as fast as it is taken.
+/// Streams a range of a cache entry with backpressure, verifying each block.
 final class CacheEntryReader {
   private final OfflineCache cache;
   private final ReadCopy request;
@@ -28,7 +28,7 @@ final class CacheEntryReader {
 
   private record Opened(CacheFile file, Buffer first) {}
 
-  /// Answers once the first bytes are verified.
+  /// Completes once the first block is verified.
   Future<CopyOpened> run(Instant stored) {
     return cache
         .onDisk(this::open)
@@ -51,7 +51,7 @@ final class CacheEntryReader {
     var file = cache.shelf().open(request.versionId());
     try {
       if (request.offset() < 0 || request.lengthBytes() < 0 || endOffset > file.sizeBytes()) {
-        throw KintsugiException.of(FailureCode.INVALID_RANGE, "the range is not within the object");
+        throw KintsugiException.of(FailureCode.INVALID_RANGE, "The requested range is outside the cached object");
       }
       return new Opened(file, next(file));
     } catch (IOException | RuntimeException e) {
@@ -60,7 +60,7 @@ final class CacheEntryReader {
     }
   }
 
-  /// The bytes from `at` to the end of its block, or of the range; none at the end.
+  /// Reads from `position` to the end of the block or range. Returns an empty buffer at the end.
   private Buffer next(CacheFile file) throws IOException {
     if (at >= endOffset) {
       return Buffer.buffer();
@@ -97,7 +97,7 @@ final class CacheEntryReader {
         .onDisk(() -> next(file))
         .onSuccess(bytes -> send(file, sink, bytes))
         .onFailure(cause -> {
-          // Whoever went away has had the file closed, which says nothing of the copy.
+          // A cancelled stream closes the file, so a failure after that does not indicate damage.
           if (!over) {
             cache.lost(request.versionId(), cause).onSuccess(sink::abort);
           }

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// A copy on its way to the disk. While a buffer is being written the stream is paused.
+/// Writes a stream to a new cache file. The stream is paused during each disk write.
 final class CacheEntryWriter {
   private static final Logger LOG = LoggerFactory.getLogger(CacheEntryWriter.class);
 
@@ -34,7 +34,7 @@ final class CacheEntryWriter {
     this.source = source;
   }
 
-  /// Done when the whole copy can be found.
+  /// Completes when the file has its final name.
   Future<Void> run() {
     source.pause();
     source.exceptionHandler(this::giveUp);
@@ -64,7 +64,7 @@ final class CacheEntryWriter {
     receivedBytes += bytes.length();
     if (receivedBytes > sizeBytes) {
       giveUp(
-          KintsugiException.of(FailureCode.INVALID_REQUEST, "more bytes came than were announced"));
+          KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is longer than its declared size"));
       return;
     }
     cache
@@ -76,7 +76,7 @@ final class CacheEntryWriter {
         .onFailure(this::giveUp);
   }
 
-  /// One piece at a time, so that nobody else touches the block meanwhile.
+  /// Runs on a worker thread. The stream is paused, so access to `block` is exclusive.
   private void append(CacheFile into, Buffer bytes) throws IOException {
     int at = 0;
     while (at < bytes.length()) {
@@ -98,7 +98,7 @@ final class CacheEntryWriter {
     if (receivedBytes != sizeBytes) {
       giveUp(
           KintsugiException.of(
-              FailureCode.INVALID_REQUEST, "fewer bytes came than were announced"));
+              FailureCode.INVALID_REQUEST, "The body is shorter than its declared size"));
       return;
     }
     over = true;
@@ -132,7 +132,7 @@ final class CacheEntryWriter {
         })
         .onSuccess(_ -> written.tryComplete())
         .onFailure(cause -> {
-          LOG.warn("copy={} not kept: {}", versionId, cause.getMessage());
+          LOG.warn("Failed to store cache entry version={} error={}", versionId, cause.getMessage());
           written.tryFail(cause);
         });
   }

@@ -9,9 +9,9 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32C;
 
-/// A copy of one version in a file: a header that says whose it is, then blocks of 64 KiB, each
-/// behind a CRC32C over its number and its bytes. Nothing of it is flushed: what a loss of power
-/// leaves half written does not verify, and is no loss.
+/// The file format of a cache entry: a header with the version id and size, then 64 KiB blocks,
+/// each preceded by a CRC32C of its index and data. Files are never flushed, because a torn write
+/// only fails verification and is discarded.
 final class CacheFile implements AutoCloseable {
   static final int BLOCK_BYTES = 1 << 16;
 
@@ -20,7 +20,7 @@ final class CacheFile implements AutoCloseable {
   private static final int HEADER_BYTES = 64;
   private static final int HEADER_SUM_AT = MAGIC.length + Long.BYTES + ID_BYTES;
 
-  /// The copy is not what was written, or not of what it should be.
+  /// The file is corrupt or belongs to another version.
   static final class Damaged extends IOException {
     private static final long serialVersionUID = 1;
 
@@ -37,7 +37,7 @@ final class CacheFile implements AutoCloseable {
     this.sizeBytes = sizeBytes;
   }
 
-  /// What a copy of so many bytes takes on the disk.
+  /// Returns the file size for an object of the given size.
   static long fileBytes(long sizeBytes) {
     return HEADER_BYTES + sizeBytes + Math.ceilDiv(sizeBytes, BLOCK_BYTES) * Integer.BYTES;
   }
@@ -54,7 +54,7 @@ final class CacheFile implements AutoCloseable {
     }
   }
 
-  /// Opens a copy of this very version.
+  /// Opens a file and verifies its header and size.
   static CacheFile open(Path path, String versionId) throws IOException {
     var channel = FileChannel.open(path, StandardOpenOption.READ);
     try {
@@ -64,7 +64,7 @@ final class CacheFile implements AutoCloseable {
       if (sizeBytes < 0
           || !found.equals(header(versionId, sizeBytes))
           || channel.size() != fileBytes(sizeBytes)) {
-        throw new Damaged("its header is not that of version " + versionId);
+        throw new Damaged("header or file size does not match version " + versionId);
       }
       return new CacheFile(channel, sizeBytes);
     } catch (IOException e) {
@@ -86,28 +86,26 @@ final class CacheFile implements AutoCloseable {
     return sizeBytes;
   }
 
-  /// How many bytes block `number` has.
   int blockBytes(long number) {
     return (int) Math.min(BLOCK_BYTES, sizeBytes - number * BLOCK_BYTES);
   }
 
-  /// Writes all that remains in the buffer as block `number`.
   void write(long number, ByteBuffer bytes) throws IOException {
     if (bytes.remaining() != blockBytes(number)) {
-      throw new IOException("block " + number + " has " + bytes.remaining() + " bytes");
+      throw new IOException("block " + number + " has the wrong length: " + bytes.remaining() + " bytes");
     }
     var block = ByteBuffer.allocate(Integer.BYTES + bytes.remaining());
     block.putInt(sum(number, bytes.duplicate())).put(bytes).flip();
     writeAll(block, position(number));
   }
 
-  /// The verified bytes of block `number`.
+  /// Reads and verifies a block.
   ByteBuffer read(long number) throws IOException {
     var block = ByteBuffer.allocate(Integer.BYTES + blockBytes(number));
     readAll(channel, block, position(number));
     int sum = block.getInt();
     if (sum != sum(number, block.duplicate())) {
-      throw new Damaged("block " + number + " does not verify");
+      throw new Damaged("checksum mismatch in block " + number);
     }
     return block;
   }
@@ -137,7 +135,7 @@ final class CacheFile implements AutoCloseable {
     while (into.hasRemaining()) {
       int read = channel.read(into, at);
       if (read < 0) {
-        throw new EOFException("it ends too early");
+        throw new EOFException("unexpected end of file");
       }
       at += read;
     }

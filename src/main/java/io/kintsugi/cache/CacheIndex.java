@@ -6,14 +6,12 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Which copies there are, and in which order they were last used.
+/// The in-memory LRU index of the offline cache.
 final class CacheIndex {
-  /// So many small copies fit into memory's share of it.
+  /// Bounds the memory use of the index.
   private static final int MAX_COPIES = 200_000;
 
-  /// A copy.
-  ///
-  /// @param told when its file was last told of its use
+  /// @param touchedAt when the file's modification time was last updated
   record Copy(long fileBytes, Instant stored, Instant told) {}
 
   private final long limitBytes;
@@ -28,7 +26,7 @@ final class CacheIndex {
     return copies.containsKey(versionId);
   }
 
-  /// The copy, which counts as used now.
+  /// Returns the entry and marks it as most recently used.
   @Nullable Copy use(String versionId) {
     return copies.get(versionId);
   }
@@ -50,7 +48,8 @@ final class CacheIndex {
     }
   }
 
-  /// Lets go of the longest unused until the rest fits; answers what has to go.
+  /// Removes the least recently used entries until the limits are met, and returns their version
+  /// ids.
   List<String> evict() {
     var gone = new ArrayList<String>();
     var oldest = copies.entrySet().iterator();

@@ -7,9 +7,9 @@ import io.vertx.core.VerticleBase;
 import io.vertx.core.WorkerExecutor;
 import org.jspecify.annotations.Nullable;
 
-/// Keeps copies of what was read on this node's disk, and gives them out when nothing else can.
+/// Runs the offline cache and serves [CacheContract].
 public final class CacheVerticle extends VerticleBase {
-  /// A disk that hangs stops no more threads than these.
+  /// The cache has its own pool, so a hung disk blocks only these threads.
   private static final int THREADS = 2;
 
   private @Nullable WorkerExecutor disk;

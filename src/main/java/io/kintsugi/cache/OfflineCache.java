@@ -26,14 +26,15 @@ import java.util.concurrent.Callable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The copies of this node: which there are, which come, which go.
+/// An LRU cache of object versions on local disk. Coordinates admission, reads, writes and
+/// eviction. Its state is confined to the event loop, and file I/O runs on a worker pool.
 final class OfflineCache {
   private static final Logger LOG = LoggerFactory.getLogger(OfflineCache.class);
 
-  /// Copies that are being made at a time; each may have a window of bytes in memory.
+  /// Each write may buffer one stream window.
   private static final int MAX_STORING = 16;
 
-  /// A file is told of its use at most so often.
+  /// The minimum interval between updates of a file's modification time.
   private static final Duration TELL_PERIOD = Duration.ofMinutes(1);
 
   private final RuntimeEnvironment env;
@@ -58,7 +59,7 @@ final class OfflineCache {
     index = new CacheIndex(config.limitBytes());
   }
 
-  /// Finds out what lies there.
+  /// Rebuilds the index from the files on disk.
   Future<Void> start() {
     return onDisk(shelf::tidy)
         .compose(found -> {
@@ -68,14 +69,14 @@ final class OfflineCache {
         })
         .onSuccess(_ ->
             LOG.info(
-                "cache mode={} copies={} bytes={} limit={}",
+                "Offline cache started mode={} entries={} bytes={} limitBytes={}",
                 config.mode().word(),
                 index.size(),
                 index.bytes(),
                 config.limitBytes()));
   }
 
-  /// Never null, whatever the work gives.
+  /// Wraps a result that may be null.
   private record Result<T>(T value) {}
 
   <T> Future<T> onDisk(Callable<T> work) {
@@ -94,7 +95,7 @@ final class OfflineCache {
   Wanted want(WantCopy request) {
     var version = request.versionId();
     if (!CacheDirectory.isVersionId(version) || request.sizeBytes() < 0) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "not a version: " + version);
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Invalid version id or size for version " + version);
     }
     var reason =
         CacheAdmissionPolicy.decide(
@@ -112,7 +113,7 @@ final class OfflineCache {
     var verdict = want(new WantCopy(version, request.sizeBytes(), true));
     if (!verdict.wanted()) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.CONFLICT, "no copy is wanted: " + verdict.reason()));
+          KintsugiException.of(FailureCode.CONFLICT, "The cache did not admit the version: " + verdict.reason()));
     }
     storing.add(version);
     var source = env.streams().accept(request.body(), StreamTransport.OBJECT_WINDOW_BYTES);
@@ -130,7 +131,7 @@ final class OfflineCache {
     return settle();
   }
 
-  /// What does not fit goes; then the disk is asked for its room.
+  /// Deletes entries beyond the limits and refreshes the free disk space.
   private Future<Void> settle() {
     var gone = index.evict();
     evicted += gone.size();
@@ -152,7 +153,7 @@ final class OfflineCache {
       misses++;
       return Future.failedFuture(
           KintsugiException.of(
-              FailureCode.NOT_FOUND, "there is no copy of " + version, "what", "copy"));
+              FailureCode.NOT_FOUND, "Version " + version + " is not cached", "what", "copy"));
     }
     tell(version, copy);
     return new CacheEntryReader(this, request)
@@ -170,36 +171,36 @@ final class OfflineCache {
                 shelf.touch(version, now);
                 return true;
               })
-          .onFailure(cause -> LOG.debug("copy={} not touched", version, cause));
+          .onFailure(cause -> LOG.debug("Failed to update cache access time version={}", version, cause));
     }
   }
 
-  /// A copy that is not there, or not what was written, is none. One that cannot be read for any
-  /// other reason stays: it may be all there is.
+  /// Drops a missing or corrupt entry and returns the failure to report. After other errors the
+  /// entry is kept, because it may be the only readable copy.
   Future<KintsugiException> lost(String version, Throwable cause) {
     if (!isGone(cause)) {
-      LOG.warn("copy={} not read: {}", version, cause.toString());
+      LOG.warn("Failed to read cache entry version={} error={}", version, cause.toString());
       return Future.succeededFuture(
           cause instanceof IOException
               ? KintsugiException.of(
-                  FailureCode.UNAVAILABLE, "the copy cannot be read: " + cause.getMessage())
+                  FailureCode.UNAVAILABLE, "Cannot read the cache entry: " + cause.getMessage())
               : KintsugiException.from(cause));
     }
     var damage =
-        KintsugiException.of(FailureCode.CORRUPT, "the copy is damaged: " + cause.getMessage());
-    // No other copy is made before this one is gone: it would go with it.
+        KintsugiException.of(FailureCode.CORRUPT, "The cache entry is corrupt: " + cause.getMessage());
+    // Lock the version, so that the pending delete cannot remove a newly stored file.
     if (!storing.add(version)) {
       return Future.succeededFuture(damage);
     }
     damaged++;
     index.remove(version);
-    LOG.warn("copy={} dropped: {}", version, cause.getMessage());
+    LOG.warn("Dropped corrupt cache entry version={} error={}", version, cause.getMessage());
     return onDisk(
             () -> {
               shelf.remove(version);
               return true;
             })
-        .onFailure(e -> LOG.warn("copy={} cannot be removed", version, e))
+        .onFailure(e -> LOG.warn("Failed to delete cache entry version={}", version, e))
         .onComplete(_ -> storing.remove(version))
         .transform(_ -> Future.succeededFuture(damage));
   }

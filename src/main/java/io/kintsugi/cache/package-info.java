@@ -1,4 +1,5 @@
-/// Copies of objects that were read, on the node's own disk, served while no origin answers.
+/// The offline cache: keeps recently read objects on local disk and serves them when their origins
+/// are unavailable.
 @NullMarked
 package io.kintsugi.cache;
 

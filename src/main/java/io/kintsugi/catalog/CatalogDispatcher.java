@@ -7,18 +7,20 @@ import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
 import java.util.function.Function;
 
-/// Where questions to the catalog arrive, and what holds for those of one kind.
+/// Registers catalog RPC handlers and wraps them with the fence check and journaling that their
+/// [Mode] requires.
 record CatalogDispatcher(
     RuntimeEnvironment env, CatalogFence guard, ChangeLogRepository changes, Mode mode) {
-  /// What holds for a question.
   enum Mode {
-    /// Answered even while the catalog may not be used.
+    /// Handles the request even while the catalog is fenced.
     ALWAYS,
-    /// Answered only by a catalog in use.
+    /// Rejects the request while the catalog is fenced.
     GUARDED,
-    /// Also changes something that shards tell of; the journal follows soon.
+    /// Checks the fence and notifies the journal without waiting. For changes that can be recovered
+    /// from the data on the origins.
     HINTED,
-    /// Also changes something that nothing else tells of; answered once the journal does.
+    /// Checks the fence and responds only once the journal is up to date. For changes that leave no
+    /// other trace on the origins.
     LASTING
   }
 

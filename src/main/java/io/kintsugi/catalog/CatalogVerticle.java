@@ -83,42 +83,44 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Brings the schema up to date and answers every call of the catalog's contracts.
+/// Migrates the database schema, opens the connection pools and handles all catalog RPCs.
 ///
-/// Configuration: `postgres` (a URI) or `postgresFile` (a file that holds it), `poolSize` (8),
-/// `originCount` (the default layout of buckets), `graceMillis` (one day), `leaseMillis` (a
-/// minute), `silenceMillis` (after which a database that leaves commits and lookups without an
-/// answer is taken for gone, a minute), `journal` (whether one is deployed: then the catalog is not
-/// used before that has compared it with the origins, and changes that leave no shard wait for it).
+/// Configuration:
+/// - `postgres` (a URI) or `postgresFile` (a file containing it)
+/// - `poolSize`: connections in the general pool (8)
+/// - `originCount`: determines the default bucket layout
+/// - `graceMillis`: how long deleted data is retained (one day)
+/// - `leaseMillis`: the lease of write sessions and garbage collection (one minute)
+/// - `silenceMillis`: how long commits and lookups wait for an unresponsive database (one minute)
+/// - `journal`: whether the journal is deployed. If so, the catalog starts fenced, and changes that
+///   write no shards wait until they are journaled.
 public final class CatalogVerticle extends VerticleBase {
   private static final Logger LOG = LoggerFactory.getLogger(CatalogVerticle.class);
 
-  /// A plan that is kept was made for the tables as they were then, perhaps while they were empty;
-  /// one made anew each time costs a fraction of a millisecond and fits. And what is asked for by
-  /// its key lies in memory, mostly: reading all of a table instead is not cheaper, as it was on
-  /// disks that turn.
+  /// Plans each execution separately, because a cached plan may date from when the tables were
+  /// empty. The low page cost reflects that rows are mostly in memory.
   private static final Map<String, String> SETTINGS =
       Map.of("plan_cache_mode", "force_custom_plan", "random_page_cost", "1.1");
 
-  /// For finding single rows by their keys: whatever the tables were like when the plan was made,
-  /// the index is right, and planning each time would cost more than the look itself.
+  /// Caches plans for single-row lookups: the index is always the best plan, and planning would
+  /// cost more than the lookup.
   private static final Map<String, String> LOOKUP_SETTINGS =
       Map.of("plan_cache_mode", "force_generic_plan", "enable_seqscan", "off");
 
-  /// For commits: the same few statements all day long, each of which has but one way to go.
-  /// Planning them anew took a quarter of what the server spent on a small object.
+  /// Caches plans for commits, whose statements have only one sensible plan. Planning took a
+  /// quarter of the server time per small object.
   private static final Map<String, String> COMMIT_SETTINGS =
       Map.of("plan_cache_mode", "force_generic_plan", "random_page_cost", "1.1");
 
   private static final int POOL_SIZE = 8;
 
-  /// They take turns.
+  /// Commit batches run serially.
   private static final int COMMIT_POOL_SIZE = 1;
 
   private static final int LOOKUP_POOL_SIZE = 4;
 
-  /// Whoever counts everything reads for minutes where much lies, even when nobody waits for it any
-  /// more: nothing else queues behind that.
+  /// Full-table aggregates can run for minutes, even after the caller times out, so they get their
+  /// own pool.
   private static final int COUNT_POOL_SIZE = 4;
 
   private static final Duration COUNT_SILENCE = Duration.ofHours(6);
@@ -147,7 +149,7 @@ public final class CatalogVerticle extends VerticleBase {
     var file = config.getString("postgresFile");
     var uri = file == null ? config.getString("postgres") : Files.readString(Path.of(file)).strip();
     if (uri == null) {
-      throw new IllegalArgumentException("catalog: 'postgres' or 'postgresFile' must be given");
+      throw new IllegalArgumentException("Cannot start the catalog: set 'postgres' or 'postgresFile'");
     }
     var address = PgConnectionConfig.parse(uri);
     SchemaMigrator.apply(address);
@@ -165,9 +167,8 @@ public final class CatalogVerticle extends VerticleBase {
     return new Database(opened, env, progress);
   }
 
-  /// Each new connection may lead to another database than those before it. A server that only
-  /// follows another may be behind, and takes no changes: it is left at once, for by the next
-  /// connection the other one may be there.
+  /// Checks for a rollback or failover, since each new connection may reach a different server. A
+  /// connection to a standby is terminated so that the next one can reach the primary.
   private void greet(SqlConnection connection) {
     var known = progress.known();
     connection
@@ -176,7 +177,7 @@ public final class CatalogVerticle extends VerticleBase {
         .compose(rows -> {
           var row = rows.iterator().next();
           if (row.getBoolean(1)) {
-            LOG.warn("the database is a standby now; it is asked again");
+            LOG.warn("Connected to a standby database; reconnecting");
             return connection.query("SELECT pg_terminate_backend(pg_backend_pid())").execute();
           }
           progress.met(row.getLong(0), known);
@@ -193,7 +194,7 @@ public final class CatalogVerticle extends VerticleBase {
     var lookups = open(address, LOOKUP_POOL_SIZE, LOOKUP_SETTINGS, silence, env);
     var taking = open(address, COMMIT_POOL_SIZE, COMMIT_SETTINGS, silence, env);
     var counts = open(address, COUNT_POOL_SIZE, SETTINGS, COUNT_SILENCE, env);
-    LOG.info("catalog ready database={}", address);
+    LOG.info("Catalog ready database={}", address);
     var journalled = config.getBoolean("journal", false);
     var guard = new CatalogFence(db, env, progress, journalled);
     var changes = new ChangeLogRepository(db, env, guard, progress, journalled);
@@ -222,7 +223,8 @@ public final class CatalogVerticle extends VerticleBase {
     var origins = new OriginRepository(db, env, guard);
     desk.answer(CatalogOriginContract.GET_CLUSTER, origins::cluster);
     desk.answer(CatalogOriginContract.LIST_ORIGIN_ROWS, origins::list);
-    // Not waited for: the journal lies on origins, the first ones too, and their markers tell.
+    // Cannot wait for the journal, which needs an origin to exist first. Origin markers hold the
+    // same information.
     desk.in(Mode.HINTED).answer(CatalogOriginContract.SAVE_ORIGIN_ROW, origins::save);
     answerRegistry(desk, db, counts);
     answerTrees(desk, db);
@@ -233,7 +235,7 @@ public final class CatalogVerticle extends VerticleBase {
     var hinted = desk.in(Mode.HINTED);
     var definitions = new OriginDefinitionRepository(db);
     desk.answer(CatalogRegistryContract.LIST_DEFINITIONS, definitions::list);
-    // As the rows of origins: the first of all can be defined.
+    // Cannot wait for the journal, because this may define the first origin.
     hinted.answer(CatalogRegistryContract.SAVE_DEFINITION, definitions::save);
     desk.in(Mode.LASTING).answer(CatalogRegistryContract.DROP_ORIGIN, definitions::drop);
     var words = new HealthOverrideRepository(db);
@@ -322,7 +324,8 @@ public final class CatalogVerticle extends VerticleBase {
     guarded.answer(CatalogMultipartContract.LIST_PARTS, uploads::parts);
     guarded.answer(CatalogMultipartContract.LIST_UPLOADS, uploads::list);
     var lasting = desk.in(Mode.LASTING);
-    // A part is long, and without its upload's other parts its footers make no object.
+    // Shard footers alone are not enough to recover a part, and the wait is short relative to its
+    // upload.
     lasting.answer(CatalogMultipartContract.COMMIT_PART, uploads::commitPart);
     lasting.answer(CatalogMultipartContract.CREATE_UPLOAD, uploads::create);
     lasting.answer(
@@ -398,7 +401,7 @@ public final class CatalogVerticle extends VerticleBase {
       CatalogDispatcher desk, Database db, Database counts, JsonObject config) {
     long graceMillis = config.getLong("graceMillis", GRACE_MILLIS);
     var guarded = desk.in(Mode.GUARDED);
-    // What is handed out to be taken away is known to be dead to the journal, too.
+    // Data may be removed from an origin only after its deletion has been journaled.
     var lasting = desk.in(Mode.LASTING);
     var lease = new GcLeaseRepository(db, config.getLong("leaseMillis", LEASE_MILLIS));
     guarded.answer(CatalogGcContract.HOLD_COLLECTION, lease::hold);
@@ -431,7 +434,7 @@ public final class CatalogVerticle extends VerticleBase {
     desk.answer(CatalogJournalContract.MAKE_SNAPSHOT, snapshots::make);
     desk.answer(CatalogJournalContract.READ_SNAPSHOT, snapshots::read);
     desk.answer(CatalogJournalContract.FORGET_CHANGES, snapshots::forget);
-    // What ends one goes over every shard.
+    // Uses the pool for long queries, because finishing a rebuild reads every shard location.
     var rebuild = new CatalogRebuildRepository(counts, desk.guard(), desk.changes());
     desk.answer(CatalogJournalContract.BEGIN_REBUILD, rebuild::begin);
     desk.answer(CatalogJournalContract.LOAD_SNAPSHOT, snapshots::load);

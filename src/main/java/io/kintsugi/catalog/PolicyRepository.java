@@ -13,7 +13,7 @@ import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
 
-/// Policies as named documents; each change names the version that it replaces.
+/// Stores policies as named JSON documents with optimistic locking.
 final class PolicyRepository {
   private final Database db;
 
@@ -30,7 +30,7 @@ final class PolicyRepository {
         });
   }
 
-  /// Saved again with the same words after a lost answer, it is answered the same.
+  /// Saves a policy. A retry with the same content returns the same result.
   Future<PolicyRow> save(SavePolicyRow request) {
     SqlIds.requireText("policy", request.json());
     return db.tx(tx ->
@@ -76,7 +76,7 @@ final class PolicyRepository {
           if (rows.size() == 0) {
             throw SqlIds.conflict(
                 "policy",
-                "policy " + request.name() + " does not have version " + request.replaces());
+                "Cannot save policy " + request.name() + ": expected version " + request.replaces() + ", but it was modified concurrently");
           }
           return policy(rows.iterator().next());
         });

@@ -1,5 +1,6 @@
-/// The PostgreSQL truth: buckets, objects and where their shards lie, uploads, the heal queue,
-/// scans, origins and policies. Every change is one transaction that also writes a change row.
+/// The authoritative metadata store, backed by PostgreSQL: buckets, objects, shard locations,
+/// uploads, the heal queue, scans, origins and policies. Changes that must survive the loss of the
+/// database are appended to a change log in the same transaction.
 @NullMarked
 package io.kintsugi.catalog;
 

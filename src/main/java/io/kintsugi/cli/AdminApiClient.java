@@ -19,7 +19,8 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/// The REST edge of one node, as JSON trees.
+/// Blocking client for a node's REST API. Returns the `data` field of successful responses and
+/// throws [CliException] for error responses.
 public final class AdminApiClient {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final Duration CONNECT_LIMIT = Duration.ofSeconds(5);
@@ -42,11 +43,11 @@ public final class AdminApiClient {
     try {
       var uri = URI.create(url.endsWith("/") ? url.substring(0, url.length() - 1) : url);
       if (uri.getHost() == null || uri.getScheme() == null || !uri.getScheme().startsWith("http")) {
-        throw new CliException("USAGE", "'" + url + "' is not the URL of a node");
+        throw new CliException("USAGE", "invalid node URL '" + url + "'; expected http://HOST:PORT");
       }
       return uri;
     } catch (IllegalArgumentException e) {
-      throw new CliException("USAGE", "'" + url + "' is not the URL of a node", e);
+      throw new CliException("USAGE", "invalid node URL '" + url + "'; expected http://HOST:PORT", e);
     }
   }
 
@@ -62,7 +63,7 @@ public final class AdminApiClient {
     try {
       return JSON.readTree(text);
     } catch (JsonProcessingException e) {
-      throw new CliException("NOT_JSON", "not JSON: " + e.getOriginalMessage(), e);
+      throw new CliException("NOT_JSON", "invalid JSON: " + e.getOriginalMessage(), e);
     }
   }
 
@@ -70,12 +71,11 @@ public final class AdminApiClient {
     return tree.toPrettyString();
   }
 
-  /// One segment of a path or one value of a query.
+  /// Percent-encodes a path segment or query value.
   public static String escape(String text) {
     return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20").replace("*", "%2A");
   }
 
-  /// The `data` of the answer.
   public JsonNode get(String path) {
     return data(send("GET", path, null, null));
   }
@@ -96,7 +96,7 @@ public final class AdminApiClient {
     return data(send("PUT", path, body, ifMatch));
   }
 
-  /// The answer as it came, of paths that do not speak JSON.
+  /// Returns the raw body of a GET response.
   String text(String path) {
     return send("GET", path, null, null);
   }
@@ -133,12 +133,10 @@ public final class AdminApiClient {
     } catch (ConnectException e) {
       throw new CliException(
           "NO_NODE",
-          "no node answers at "
-              + base
-              + "; start one with 'bin/kintsugi dev', or name it with --url or KINTSUGI_URL",
+          "cannot connect to " + base + "; start a node with 'bin/kintsugi dev', or set --url or KINTSUGI_URL",
           e);
     } catch (IOException e) {
-      throw new UncheckedIOException("the node at " + base + " broke off: " + e.getMessage(), e);
+      throw new UncheckedIOException("request to " + base + " failed: " + e.getMessage(), e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new CliException("INTERRUPTED", "interrupted", e);
@@ -156,8 +154,8 @@ public final class AdminApiClient {
       }
     } catch (JsonProcessingException e) {
       return new CliException(
-          "FAILED", what + " answered " + response.statusCode() + " and no JSON", e);
+          "FAILED", what + " returned HTTP " + response.statusCode() + " with a non-JSON body", e);
     }
-    return new CliException("FAILED", what + " answered " + response.statusCode());
+    return new CliException("FAILED", what + " returned HTTP " + response.statusCode());
   }
 }

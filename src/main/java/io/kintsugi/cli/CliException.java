@@ -1,6 +1,6 @@
 package io.kintsugi.cli;
 
-/// Why a command could not do what it was asked to, in a sentence for the one who asked.
+/// A command failure whose message is printed to the user without a stack trace.
 public final class CliException extends RuntimeException {
   private static final long serialVersionUID = 1;
 
@@ -16,7 +16,7 @@ public final class CliException extends RuntimeException {
     this.code = code;
   }
 
-  /// The code of the node's answer, or NO_NODE where none answered.
+  /// Returns the node's error code, or a client-side code such as `USAGE` or `NO_NODE`.
   public String code() {
     return code;
   }

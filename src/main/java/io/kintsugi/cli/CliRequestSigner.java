@@ -15,16 +15,14 @@ import java.util.stream.Collectors;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 
-/// Signs S3 requests by AWS Signature Version 4, in their headers.
-///
-/// @param region any; a node takes what the client says
+/// Signs S3 requests with AWS Signature Version 4 headers.
 public record CliRequestSigner(String accessKey, String secretKey, String region) {
   private static final String ALGORITHM = "AWS4-HMAC-SHA256";
   private static final DateTimeFormatter STAMP =
       DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT).withZone(ZoneOffset.UTC);
   private static final int DATE_CHARS = 8;
 
-  /// The headers to add to a request: date, digest of the body and Authorization.
+  /// Returns the date, payload hash and Authorization headers for a request.
   Map<String, String> headers(String method, URI uri, String bodySha256, Instant now) {
     var stamp = STAMP.format(now);
     var signed =

@@ -17,7 +17,7 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.stream.Collectors;
 
-/// As much of an S3 client as commands need.
+/// Minimal blocking S3 client for the `demo` and `mount` commands.
 public final class CliS3Client {
   private static final String EMPTY_SHA256 =
       "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
@@ -28,12 +28,10 @@ public final class CliS3Client {
   private static final int BUFFER_BYTES = 256 * 1024;
   private static final int ERROR_CHARS = 300;
 
-  /// What reading an object gave.
   public sealed interface Read {
-    /// All of it came.
     record Whole(long bytes, String sha256) implements Read {}
 
-    /// An error answer, or the connection ended before the object did.
+    /// An error response or a truncated body.
     record Refused(String reason) implements Read {}
   }
 
@@ -55,23 +53,22 @@ public final class CliS3Client {
     }
   }
 
-  /// Fails unless the node lets whoever has these keys into the bucket.
+  /// Throws unless the credentials grant access to the bucket.
   public void requireReadable(String bucket) {
-    var what = "look into the bucket " + bucket;
+    var what = "access the bucket " + bucket;
     var request = request("HEAD", "/" + bucket, BodyPublishers.noBody(), EMPTY_SHA256);
     var response = send(request, BodyHandlers.ofString(), what);
     if (response.statusCode() == FORBIDDEN) {
       throw new CliException(
           "FORBIDDEN",
-          "the node refuses these keys; say KINTSUGI_S3_ACCESS_KEY and KINTSUGI_S3_SECRET_KEY, or"
-              + " run this beside its kintsugi.toml");
+          "the node rejected the S3 credentials; set KINTSUGI_S3_ACCESS_KEY and KINTSUGI_S3_SECRET_KEY, or run this command in the directory of its kintsugi.toml");
     }
     if (response.statusCode() != OK) {
       throw refused(what, response.statusCode(), response.body());
     }
   }
 
-  /// Stores a file; `sha256` is signed, so that the node refuses other bytes.
+  /// Uploads a file. The node verifies the content against the signed `sha256`.
   public void put(String bucket, String key, Path file, String sha256) {
     var what = "store " + bucket + "/" + key;
     try {
@@ -95,7 +92,7 @@ public final class CliS3Client {
       }
       return digest(body);
     } catch (IOException e) {
-      return new Read.Refused("broken off: " + e.getMessage());
+      return new Read.Refused("download aborted: " + e.getMessage());
     }
   }
 

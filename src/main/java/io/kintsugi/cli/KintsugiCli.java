@@ -28,17 +28,17 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ScopeType;
 
-/// The command `kintsugi`. Exit codes: 0 done, 1 failed, 2 used wrongly, 3 data is lost.
+/// Entry point of the `kintsugi` command: global options, output streams and exit codes.
 @Command(
     name = "kintsugi",
     sortOptions = false,
     mixinStandardHelpOptions = true,
     version = "kintsugi " + BuildVersion.TEXT,
     synopsisSubcommandLabel = "COMMAND",
-    description = "Self-healing object storage: asks and steers a node.",
-    commandListHeading = "%nCommands:%n  dev       Starts a development node and stays.%n",
+    description = "Manages a Kintsugi self-healing object storage node.",
+    commandListHeading = "%nCommands:%n  dev              Runs a development node in the foreground.%n",
     exitCodeListHeading = "%nExit codes:%n",
-    exitCodeList = {"0:done", "1:failed", "2:used wrongly", "3:data is lost"},
+    exitCodeList = {"0:done", "1:failed", "2:invalid usage", "3:data is lost"},
     subcommands = {
       StatusCommand.class,
       ScanCommand.class,
@@ -75,7 +75,7 @@ public final class KintsugiCli implements Callable<Integer> {
   @Option(
       names = "--json",
       scope = ScopeType.INHERIT,
-      description = "Prints the answer of the node as JSON.")
+      description = "Prints the node's response as JSON.")
   private boolean json;
 
   @CommandLine.Spec private @org.jspecify.annotations.Nullable CommandSpec spec;
@@ -86,7 +86,7 @@ public final class KintsugiCli implements Callable<Integer> {
   }
 
   public static void main(String[] args) {
-    // Names of objects are UTF-8, whatever the locale says.
+    // Object keys are UTF-8 regardless of the locale.
     var out =
         new PrintStream(new FileOutputStream(FileDescriptor.out), true, StandardCharsets.UTF_8);
     var err =
@@ -112,7 +112,7 @@ public final class KintsugiCli implements Callable<Integer> {
     return failure.getMessage() == null ? failure.toString() : failure.getMessage();
   }
 
-  /// The root of the command that `spec` belongs to.
+  /// Returns the root command of a subcommand.
   public static KintsugiCli of(CommandSpec spec) {
     return (KintsugiCli) spec.root().userObject();
   }
@@ -133,7 +133,7 @@ public final class KintsugiCli implements Callable<Integer> {
     return new AdminApiClient(url);
   }
 
-  /// Prints the answer as JSON where that is wanted, else as `people` see it.
+  /// Prints `data` if `--json` is set, otherwise runs `textPrinter`. Returns [#EXIT_OK].
   public int answer(JsonNode data, Runnable people) {
     if (json) {
       out.println(AdminApiClient.pretty(data));

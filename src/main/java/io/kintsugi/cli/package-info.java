@@ -1,5 +1,4 @@
-/// The command line: a client of the REST and S3 edges, and the demonstration. It knows the JDK,
-/// picocli and a JSON tree; everything else it learns from a node.
+/// The `kintsugi` command-line client. It talks to a node only through the REST and S3 APIs.
 @NullMarked
 package io.kintsugi.cli;
 

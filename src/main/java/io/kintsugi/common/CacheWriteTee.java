@@ -10,16 +10,17 @@ import java.time.Duration;
 import java.util.List;
 import java.util.function.Function;
 
-/// Takes what a client is given, and holds the client up a little at most.
+/// Copies the data of a client's read into the offline cache. Caching is abandoned if it would slow
+/// the client down.
 public final class CacheWriteTee {
-  /// A client waits no longer than this for the cache; then there is no copy.
+  /// The longest that a read waits for the cache.
   private static final Duration TIMEOUT = Duration.ofSeconds(1);
 
   private final RuntimeEnvironment env;
   private final ByteStreamSink sink;
   private boolean over;
 
-  /// @param taker takes the stream; where it fails, no copy is made
+  /// @param startStore sends the stream to the cache; if it fails, further data is discarded
   CacheWriteTee(RuntimeEnvironment env, Function<ByteStreamSink, Future<?>> taker) {
     this.env = env;
     sink = env.streams().offer();
@@ -35,13 +36,13 @@ public final class CacheWriteTee {
     }
   }
 
-  /// Goes on when there is room for more, or no copy is made any more.
+  /// Runs `next` when the cache can accept more data or caching has been abandoned.
   public void whenTaken(Runnable next) {
     if (over || !sink.writeQueueFull()) {
       next.run();
       return;
     }
-    var timer = env.after(TIMEOUT, () -> abort("the cache's disk does not follow"));
+    var timer = env.after(TIMEOUT, () -> abort("The cache disk is too slow"));
     sink.drainHandler(_ -> {
       timer.cancel();
       next.run();

@@ -16,16 +16,13 @@ import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Copies of whole contents for the time when their origins cannot be read: made of what a client
-/// reads anyhow, and given out only when nothing better can be had.
+/// Fills the offline cache from complete client reads, and reads from it when the origins fail.
 public final class OfflineCacheClient {
-  /// Where no copy is wanted.
   public static final Future<Optional<CacheWriteTee>> NO_TEE =
       Future.succeededFuture(Optional.empty());
 
   private static final Logger LOG = LoggerFactory.getLogger(OfflineCacheClient.class);
 
-  /// A cache that did not answer is left alone for so long.
   private static final Duration PAUSE = Duration.ofSeconds(10);
 
   private final RuntimeEnvironment env;
@@ -37,10 +34,10 @@ public final class OfflineCacheClient {
     this.env = env;
   }
 
-  /// Nothing where no copy is wanted.
+  /// Starts caching a read, or returns empty if the cache declines or is unavailable.
   ///
-  /// @param id 32 hex digits, which never stand for other bytes
-  /// @param remote whether some of it lies on an origin that is not local
+  /// @param id 32 hex digits that identify immutable content
+  /// @param remote whether any of the content is on a remote origin
   public Future<Optional<CacheWriteTee>> tee(String id, long sizeBytes, BooleanSupplier remote) {
     if (off || env.clock().instant().isBefore(askFrom)) {
       return NO_TEE;
@@ -71,10 +68,10 @@ public final class OfflineCacheClient {
             env.bus()
                 .requestWithBody(
                     sink, CacheContract.STORE_COPY, new StoreCopy(id, sizeBytes, sink.offer()))
-                .onFailure(cause -> LOG.debug("copy={} not kept: {}", id, cause.getMessage())));
+                .onFailure(cause -> LOG.debug("Content not cached id={} error={}", id, cause.getMessage())));
   }
 
-  /// Whether a copy may stand in for what failed so.
+  /// Returns whether a read that failed this way may be served from the cache.
   public static boolean mayReplace(KintsugiException failure) {
     return switch (failure.code()) {
       case UNAVAILABLE, TIMEOUT, CORRUPT -> true;

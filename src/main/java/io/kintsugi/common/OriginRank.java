@@ -6,24 +6,23 @@ import java.util.Comparator;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// How good an origin is to read from; the lower the better.
+/// The sort key for choosing an origin to read from. Lower ranks are preferred.
 ///
-/// @param tier what its health comes to
-/// @param failures in a row; they tell unhealthy origins apart, and no others
-/// @param priority lower is preferred, and dominates every latency
-/// @param latencyMillis p50 of its last operations
+/// @param failures consecutive failures; compared only between unhealthy origins
+/// @param priority lower is preferred, regardless of latency
+/// @param latencyMillis the median latency of recent operations
 @Pure
 public record OriginRank(Tier tier, int failures, int priority, double latencyMillis)
     implements Comparable<OriginRank> {
-  /// Best first.
+  /// Health tiers, best first.
   public enum Tier {
     HEALTHY,
-    /// Unknown counts as degraded.
+    /// Includes origins of unknown health.
     DEGRADED,
     UNHEALTHY
   }
 
-  /// What keeps an origin from taking shards, and not from giving them.
+  /// Flags that prevent writes but do not affect reads.
   private static final Set<String> OF_WRITING =
       Set.of(OriginState.FULL, OriginState.READ_ONLY, OriginState.DRAINING);
 
@@ -35,9 +34,7 @@ public record OriginRank(Tier tier, int failures, int priority, double latencyMi
   private static final Comparator<OriginRank> ORDER =
       GRADE.thenComparingDouble(OriginRank::latencyMillis);
 
-  /// Of an origin as it was last heard of.
-  ///
-  /// @param state null: never
+  /// Ranks an origin by its last known state, which is null for an unknown origin.
   public static OriginRank of(@Nullable OriginState state) {
     return state == null
         ? new OriginRank(Tier.DEGRADED, 0, Integer.MAX_VALUE, Double.MAX_VALUE)
@@ -45,7 +42,7 @@ public record OriginRank(Tier tier, int failures, int priority, double latencyMi
             tierOf(state), state.consecutiveFailures(), state.priority(), state.latencyP50Millis());
   }
 
-  /// Whether new shards can be written there now.
+  /// Returns whether new shards can currently be written to the origin.
   public static boolean takesShards(OriginState origin) {
     return origin.marker().equals("ours")
         && origin.incarnation() != null
@@ -66,14 +63,13 @@ public record OriginRank(Tier tier, int failures, int priority, double latencyMi
     return state.health().equals("degraded") && state.consecutiveFailures() == 0 && told;
   }
 
-  /// The same, but not better than degraded: it is slower than its siblings.
+  /// Returns this rank capped at `DEGRADED`, for an origin that is slower than its peers.
   public OriginRank dawdling() {
     return tier == Tier.HEALTHY
         ? new OriginRank(Tier.DEGRADED, failures, priority, latencyMillis)
         : this;
   }
 
-  /// Compares all but the latency: who is equal in this need not be told apart at any cost.
   public int compareGrade(OriginRank other) {
     return GRADE.compare(this, other);
   }

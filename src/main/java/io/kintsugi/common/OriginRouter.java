@@ -6,16 +6,15 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 
-/// Decides in which order origins are turned to: the healthy ones, then the degraded, then the
-/// least bad; in each of these the lower priority number first, and among equals the quicker.
+/// Orders origins for reading: by health, then by priority, then by latency.
 @Pure
 public final class OriginRouter {
-  /// One in so many choices goes to the second best, so that what is known of it stays fresh.
+  /// One in this many reads uses the second-best origin, to keep its latency estimate current.
   public static final int FRESHEN_ONE_IN = 100;
 
   private OriginRouter() {}
 
-  /// The ids of all of them, the best first.
+  /// Returns the origin ids, best first.
   public static List<String> order(Collection<OriginState> origins) {
     return origins.stream()
         .sorted(
@@ -25,17 +24,15 @@ public final class OriginRouter {
         .toList();
   }
 
-  /// Whether none is left that is healthy or degraded; what is unknown counts as degraded.
   public static boolean isDown(Collection<OriginState> origins) {
     return !origins.isEmpty()
         && origins.stream()
             .allMatch(origin -> OriginRank.of(origin).tier() == OriginRank.Tier.UNHEALTHY);
   }
 
-  /// Whether the second best may stand in for the best now and then: not where it is worse by more
-  /// than its latency.
+  /// Returns whether the two best origins are healthy and differ only in latency.
   ///
-  /// @param ranks the best first
+  /// @param ranks sorted best first
   public static boolean mayFreshen(List<OriginRank> ranks) {
     return ranks.size() > 1
         && ranks.get(0).tier() == OriginRank.Tier.HEALTHY

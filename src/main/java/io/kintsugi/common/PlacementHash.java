@@ -3,8 +3,8 @@ package io.kintsugi.common;
 import io.kintsugi.core.Pure;
 import java.nio.charset.StandardCharsets;
 
-/// A number for each key, the same whenever and wherever it is asked for: what goes by the key, and
-/// not by the write, goes by it.
+/// A stable hash of bucket, key and segment number, for placement strategies that depend on the
+/// key.
 @Pure
 public final class PlacementHash {
   private static final long FNV_OFFSET = 0xcbf29ce484222325L;
@@ -13,12 +13,9 @@ public final class PlacementHash {
 
   private PlacementHash() {}
 
-  /// That of a key.
-  ///
-  /// @param number of the piece, where a key has several
   public static long of(String bucket, String key, int number) {
     long hash = add(FNV_OFFSET, bucket);
-    // No bucket's name has it, so that no two pairs are the same text.
+    // Bucket names cannot contain a slash, so the concatenation is unambiguous.
     hash = (hash ^ '/') * FNV_PRIME;
     return add(hash, key) + number * GOLDEN;
   }

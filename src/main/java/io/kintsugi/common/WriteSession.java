@@ -5,7 +5,8 @@ import io.kintsugi.format.WriteId;
 import java.util.HexFormat;
 import java.util.TreeSet;
 
-/// A right to write, and the ids that have been drawn under it. No id is drawn twice.
+/// A lease from the catalog under which a writer allocates unique write ids. Its low-water mark
+/// shows the garbage collector which ids may still be committed.
 public final class WriteSession {
   private final String sessionId;
   private final long sessionBits;
@@ -22,7 +23,7 @@ public final class WriteSession {
     renewed(askedNanos);
   }
 
-  /// Keeps the low-water mark below an id until what was written under it is decided.
+  /// Holds back the low-water mark until the outcome of a write is known.
   public final class Hold {
     private final WriteId first;
 
@@ -43,7 +44,8 @@ public final class WriteSession {
     }
   }
 
-  /// Draws an id and keeps low water from passing it, or any drawn later, until released.
+  /// Allocates an id and keeps the low-water mark from passing it until the reservation is
+  /// released.
   public Hold hold() {
     var hold = new Hold(draw());
     held.add(hold.first().counter());
@@ -54,7 +56,7 @@ public final class WriteSession {
     return new WriteId(sessionBits, nextCounter++);
   }
 
-  /// No commit with a lower counter will be asked for again.
+  /// Returns the lowest counter for which a commit may still be requested.
   long lowWater() {
     return held.isEmpty() ? nextCounter : held.first();
   }
@@ -71,7 +73,7 @@ public final class WriteSession {
     return leaseMillis;
   }
 
-  /// The lease counts from when it was asked for: the answer may have been long on its way.
+  /// Measures the lease from the time of the request, because the response may have been delayed.
   void renewed(long askedNanos) {
     goodUntilNanos = askedNanos + leaseMillis * 1_000_000;
   }

@@ -13,8 +13,9 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Holds one write session open, and opens another when it is lost. The first of a process life
-/// ends those of the earlier ones: nothing that they left behind can be committed any more.
+/// Keeps one [WriteSession] open, renews its lease and replaces it when it is lost. The first
+/// session after a restart closes those of the previous process instance, whose writes can then no
+/// longer commit.
 public final class WriteSessionManager {
   private static final Logger LOG = LoggerFactory.getLogger(WriteSessionManager.class);
   private static final long OPEN_TIMEOUT_MILLIS = 10_000;
@@ -25,13 +26,13 @@ public final class WriteSessionManager {
   private @Nullable WriteSession current;
   private @Nullable Future<WriteSession> opening;
 
-  /// @param holder the feature that writes, for people
+  /// @param holder the name of the writing feature, for diagnostics
   public WriteSessionManager(RuntimeEnvironment env, String holder) {
     this.env = env;
     this.holder = env.node() + "/" + holder;
   }
 
-  /// The session to write under; opened if there is none.
+  /// Returns the current session, opening one if necessary.
   public Future<WriteSession> take() {
     var session = current;
     if (session != null && session.isGood(env.nanos())) {
@@ -57,7 +58,7 @@ public final class WriteSessionManager {
         .map(response -> {
           var session = new WriteSession(response, askedNanos);
           LOG.info(
-              "write-session={} opened leaseMillis={}",
+              "Write session opened session={} leaseMillis={}",
               session.sessionId(),
               response.leaseMillis());
           current = session;
@@ -73,11 +74,11 @@ public final class WriteSessionManager {
   private void renew(WriteSession session) {
     long askedNanos = env.nanos();
     if (!session.isGood(askedNanos)) {
-      lose(session, "its lease ran out");
+      lose(session, "lease expired");
       return;
     }
     if (session != current && session.isIdle()) {
-      // Retired and done: its lease may end, and the catalog then closes it.
+      // The session is retired and idle. The catalog closes it when its lease expires.
       return;
     }
     env.bus()
@@ -100,24 +101,24 @@ public final class WriteSessionManager {
     }
   }
 
-  /// From now on nothing is written under it.
+  /// Stops all writes under the session.
   public void lose(WriteSession session, String reason) {
     session.lose();
     if (session == current) {
       current = null;
     }
-    LOG.warn("write-session={} lost reason=\"{}\"", session.sessionId(), reason);
+    LOG.warn("Write session lost session={} reason=\"{}\"", session.sessionId(), reason);
   }
 
-  /// Nothing new is written under it, because the outcome of a commit stays unknown and holds its
-  /// low water; what was begun under it goes on.
+  /// Stops using the session for new writes, because a commit with an unknown outcome blocks its
+  /// low-water mark. Writes in progress continue.
   public void retire(WriteSession session) {
     if (session == current) {
       current = null;
     }
   }
 
-  /// Closes the session: a commit that is still on its way is refused from then on.
+  /// Closes the current session. The catalog rejects any of its commits that arrive later.
   public Future<Void> close() {
     var session = current;
     current = null;
@@ -134,7 +135,7 @@ public final class WriteSessionManager {
             LOG.atInfo()
                 .addKeyValue("code", KintsugiException.from(cause).code())
                 .log(
-                    "write-session={} left to its lease: {}",
+                    "Failed to close write session; its lease will expire session={} error={}",
                     session.sessionId(),
                     KintsugiException.from(cause).text()))
         .otherwiseEmpty()

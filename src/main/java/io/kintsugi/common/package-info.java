@@ -1,4 +1,5 @@
-/// In which order origins are turned to: one answer for all who choose among them.
+/// Components shared by several features: origin ranking, write sessions and the offline cache
+/// client.
 @NullMarked
 package io.kintsugi.common;
 

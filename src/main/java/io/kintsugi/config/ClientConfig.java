@@ -6,12 +6,12 @@ import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/// What a command beside a node takes from the settings of that node: the environment goes before
-/// `kintsugi.toml`, and both before what a development node has.
+/// Settings that CLI commands share with the node. Environment variables override `kintsugi.toml`,
+/// which overrides the development defaults.
 ///
-/// @param mountPoint where a bucket is given as a directory
-/// @param cacheDir what may be kept of it there
-/// @param cacheGb at most so much
+/// @param mountPoint default directory for `kintsugi mount`
+/// @param cacheDir directory of the mount's local cache
+/// @param cacheGb maximum size of that cache
 public record ClientConfig(
     String s3AccessKey,
     Secret s3SecretKey,
@@ -20,8 +20,8 @@ public record ClientConfig(
     int cacheGb) {
   private static final int CACHE_GB = 10;
 
-  /// Reads KINTSUGI_S3_ACCESS_KEY, KINTSUGI_S3_SECRET_KEY and the file that KINTSUGI_CONFIG names,
-  /// or the one in the working directory.
+  /// Loads KINTSUGI_S3_ACCESS_KEY, KINTSUGI_S3_SECRET_KEY and the configuration file
+  /// (KINTSUGI_CONFIG, or `./kintsugi.toml`).
   public static ClientConfig read(Map<String, String> env) {
     var file = TomlConfig.find(null, env);
     var s3 = Optional.ofNullable(file.s3());

@@ -8,26 +8,27 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Everything a node can be told before it starts: `kintsugi.toml`, over it the environment, over
-/// it the flags. What changes at run time stands in the catalog and wins over this.
+/// Validated startup configuration of a node, as resolved by [NodeOptions]. Settings changed at
+/// runtime are stored in the catalog and take precedence.
 ///
-/// @param data the one directory everything embedded lives under
-/// @param hosts addresses the servers listen on
-/// @param httpPort of REST, 0 for any free one
-/// @param s3Port of S3, 0 for any free one
-/// @param s3Secret that of the environment, which goes before the file; without both it is the one
-///   of development
-/// @param postgres URI of a PostgreSQL, or null for the embedded one
-/// @param origins at least one of them for shards
-/// @param checkTimeoutMillis of a probe; null: the usual
-/// @param unhealthyThresholds failures in a row that make an origin unhealthy, by kind; the usual
-///   ones for kinds that are not there
-/// @param graceMillis how long what is dead stays
-/// @param compactPercent packs of which less lives are rewritten; 0: none is
-/// @param cache of which objects that were read a copy is kept: off, remote or all
-/// @param cacheBytes what all copies may take
+/// @param dataDir root of the embedded database, default origins, cache and cluster key
+/// @param hosts listen addresses
+/// @param httpPort REST port; 0 picks a free port
+/// @param s3Port S3 port; 0 picks a free port
+/// @param s3Secret secret from the environment; overrides `s3SecretFile`. If both are null,
+///     [#DEV_SECRET_KEY] applies
+/// @param postgresUri external database, or null to run the embedded server
+/// @param origins contains at least one shard origin
+/// @param checkTimeoutMillis health probe timeout, or null for the default
+/// @param unhealthyThresholds consecutive failures that mark an origin unhealthy, by origin kind;
+///     missing kinds use the default
+/// @param gcGraceMillis how long garbage is retained before deletion
+/// @param compactBelowPercent packs with a smaller share of live data are compacted; 0 disables
+///     compaction
+/// @param cacheMode which objects are cached when read: off, remote or all
+/// @param cacheBytes maximum size of the content cache
 /// @param logFormat text or json
-/// @param logLevels by feature, or `root`
+/// @param logLevels log level by feature, or for `root`
 public record NodeConfig(
     String node,
     Path data,
@@ -50,12 +51,12 @@ public record NodeConfig(
     String logFormat,
     Map<String, String> logLevels,
     Path verticles) {
-  /// The S3 keys of development mode; anybody may know them.
+  /// Publicly known S3 credentials for development mode.
   static final String DEV_ACCESS_KEY = "kintsugi";
 
   public static final String DEV_SECRET_KEY = "kintsugi-secret";
 
-  /// How many local origins a node makes for itself when it is told of none.
+  /// Number of local origins created when no shard origin is configured.
   static final int DEV_ORIGINS = 8;
 
   public NodeConfig {
@@ -63,42 +64,40 @@ public record NodeConfig(
     origins = List.copyOf(origins);
     unhealthyThresholds = Map.copyOf(unhealthyThresholds);
     logLevels = Map.copyOf(logLevels);
-    requirePort("http port", httpPort);
-    requirePort("s3 port", s3Port);
+    requirePort("HTTP port", httpPort);
+    requirePort("S3 port", s3Port);
     if (httpPort != 0 && httpPort == s3Port) {
-      throw new StartupException("the http port and the s3 port are both " + httpPort);
+      throw new StartupException("The HTTP and S3 ports must differ, but are both " + httpPort);
     }
     requireCache(cache, cacheBytes);
     if (metadataBytes < 0) {
       throw new StartupException("metadata_cache_mb must not be negative");
     }
     if (!logFormat.equals("text") && !logFormat.equals("json")) {
-      throw new StartupException("the log format is text or json, not " + logFormat);
+      throw new StartupException("Log format must be text or json, not " + logFormat);
     }
   }
 
-  /// Whether anybody knows the S3 keys.
   public boolean isForDevelopment() {
     return s3Secret == null && s3SecretFile == null;
   }
 
-  /// Those that hold shards, and no plain files.
   public List<OriginDefinition> originsForShards() {
     return origins.stream().filter(origin -> !origin.holdsFiles()).toList();
   }
 
   private static void requireCache(String cache, long cacheBytes) {
     if (!List.of("off", "remote", "all").contains(cache)) {
-      throw new StartupException("the cache is off, remote or all, not " + cache);
+      throw new StartupException("Cache mode must be off, remote or all, not " + cache);
     }
     if (cacheBytes < 0) {
-      throw new StartupException("the cache's size must not be negative: " + cacheBytes);
+      throw new StartupException("Cache size must not be negative: " + cacheBytes);
     }
   }
 
   private static void requirePort(String name, int port) {
     if (port < 0 || port > 65_535) {
-      throw new StartupException("the " + name + " must be 0 to 65535, not " + port);
+      throw new StartupException(name + " must be 0 to 65535, not " + port);
     }
   }
 

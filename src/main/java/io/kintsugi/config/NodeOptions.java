@@ -15,13 +15,14 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/// The flags of `kintsugi dev`; each is also an environment variable.
+/// Command-line options of `kintsugi dev`. [#resolve] merges them into a [NodeConfig]: flags
+/// override environment variables, which override `kintsugi.toml`.
 @Command(
     name = "kintsugi dev",
     sortOptions = false,
     mixinStandardHelpOptions = true,
     version = "kintsugi " + BuildVersion.TEXT,
-    description = "Starts a development node with everything embedded and stays.")
+    description = "Runs a development node in the foreground, with an embedded database and local origins.")
 public final class NodeOptions {
   private static final long BYTES_PER_GB = 1_000_000_000;
   private static final long BYTES_PER_MB = 1_000_000;
@@ -40,14 +41,13 @@ public final class NodeOptions {
   @Option(
       names = "--postgres",
       description =
-          "URI of a PostgreSQL instead of the embedded one (KINTSUGI_POSTGRES; better there, where"
-              + " a password is not seen by others).")
+          "URI of an external PostgreSQL database. Prefer KINTSUGI_POSTGRES, which keeps the password out of the process list.")
   private @Nullable String postgres;
 
   @Option(
       names = "--origins",
       description =
-          "Number of local origins below the data directory (KINTSUGI_ORIGINS), default 8.")
+          "Number of local origins in the data directory (KINTSUGI_ORIGINS), default 8.")
   private @Nullable String origins;
 
   @Option(
@@ -57,28 +57,26 @@ public final class NodeOptions {
 
   @Option(
       names = "--verticles",
-      description = "What to deploy (KINTSUGI_VERTICLES), default verticles.json.")
+      description = "Verticle deployment file (KINTSUGI_VERTICLES), default verticles.json.")
   private @Nullable String verticles;
 
   @Option(
       names = "--cache",
       description =
-          "Of which objects that were read a copy is kept for the time when no origin answers:"
-              + " off, remote (those on origins that are not local) or all (KINTSUGI_CACHE),"
-              + " default remote.")
+          "Objects to cache on read for use during origin outages: off, remote (objects on non-local origins) or all (KINTSUGI_CACHE), default remote.")
   private @Nullable String cache;
 
   @Option(
       names = "--cache-gb",
-      description = "What all copies may take, in GB (KINTSUGI_CACHE_GB), default 10.")
+      description = "Maximum cache size in GB (KINTSUGI_CACHE_GB), default 10.")
   private @Nullable String cacheGb;
 
-  @Option(names = "--log-format", description = "text or json (KINTSUGI_LOG_FORMAT).")
+  @Option(names = "--log-format", description = "Log format, text or json (KINTSUGI_LOG_FORMAT), default text.")
   private @Nullable String logFormat;
 
   @Option(
       names = "--log-levels",
-      description = "For instance scan=debug,root=info (KINTSUGI_LOG_LEVELS).")
+      description = "Log levels by feature, such as scan=debug,root=info (KINTSUGI_LOG_LEVELS).")
   private @Nullable String logLevels;
 
   public NodeConfig resolve(Map<String, String> env) {
@@ -202,7 +200,7 @@ public final class NodeOptions {
     if (named.stream().anyMatch(origin -> !origin.holdsFiles())) {
       if (origins != null) {
         throw new StartupException(
-            "--origins and [[origins]] of the configuration file exclude each other");
+            "--origins and [[origins]] in the configuration file are mutually exclusive");
       }
       return named;
     }
@@ -210,7 +208,7 @@ public final class NodeOptions {
     if (count < 1 || count > 24) {
       throw new StartupException("--origins must be 1 to 24, not " + count);
     }
-    // Those of plain files hold no shard: the node makes its own as if there were none.
+    // No configured origin stores shards, so add the default local origins.
     var made = new ArrayList<>(named);
     for (int i = 1; i <= count; i++) {
       var id = "disk-" + i;
@@ -231,7 +229,7 @@ public final class NodeOptions {
         int equals = pair.indexOf('=');
         if (equals < 1) {
           throw new StartupException(
-              "--log-levels is a list like scan=debug,root=info, not " + pair);
+              "--log-levels must be a list such as scan=debug,root=info, not " + pair);
         }
         levels.put(pair.substring(0, equals).strip(), pair.substring(equals + 1).strip());
       }
@@ -267,7 +265,7 @@ public final class NodeOptions {
       return Integer.parseInt(text.strip());
     } catch (NumberFormatException e) {
       throw new StartupException(
-          flagName + " (KINTSUGI_" + name + ") must be a whole number, not '" + text + "'", e);
+          flagName + " (KINTSUGI_" + name + ") must be an integer, not '" + text + "'", e);
     }
   }
 }

@@ -14,7 +14,8 @@ import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// `[[origins]]`, `[pool]` and `[health]` of a configuration file, as the origins are told.
+/// Validates the `[[origins]]`, `[pool]` and `[health]` tables of `kintsugi.toml` and converts them
+/// to origin settings. Throws [StartupException] for invalid values.
 final class OriginConfigParser {
   private static final long MILLIS_PER_SECOND = 1_000;
 
@@ -36,7 +37,7 @@ final class OriginConfigParser {
     var seen = new HashSet<>();
     for (var value : values) {
       if (!seen.add(value)) {
-        throw new StartupException("[[origins]]: " + what + " " + value + " stands there twice");
+        throw new StartupException("[[origins]]: " + what + " " + value + " is used twice");
       }
     }
   }
@@ -44,10 +45,10 @@ final class OriginConfigParser {
   private static OriginDefinition origin(TomlConfig.OriginTable table) {
     var id = table.id;
     if (id == null) {
-      throw new StartupException("[[origins]]: one has no id");
+      throw new StartupException("[[origins]]: an entry has no id");
     }
     if (!id.matches("[a-z0-9][a-z0-9-]{0,62}")) {
-      throw new StartupException("[[origins]]: id must be 1 to 63 of a-z, 0-9 and -, not " + id);
+      throw new StartupException("[[origins]]: id must be 1 to 63 characters from a-z, 0-9 and -, not " + id);
     }
     var where = "[[origins]] " + id + ": ";
     var word = Objects.requireNonNullElse(table.kind, "local");
@@ -55,7 +56,7 @@ final class OriginConfigParser {
         OriginKind.of(word)
             .orElseThrow(() ->
                 new StartupException(
-                    where + "kind '" + word + "' is not known; known: " + OriginKind.words()));
+                    where + "unknown kind '" + word + "'; expected one of: " + OriginKind.words()));
     var settings = settings(where, kind, table.settings());
     kind.objection(settings)
         .ifPresent(what -> {
@@ -69,7 +70,7 @@ final class OriginConfigParser {
     double weight = Objects.requireNonNullElse(table.weight, 1.0);
     if (cost < 0 || weight <= 0) {
       throw new StartupException(
-          where + (cost < 0 ? "cost_per_gb must not be negative" : "weight must be more than 0"));
+          where + (cost < 0 ? "cost_per_gb must not be negative" : "weight must be positive"));
     }
     requireRole(where, table.role);
     return OriginDefinition.of(id, kind.word(), settings)
@@ -110,7 +111,7 @@ final class OriginConfigParser {
         settings.computeIfPresent(
             "path", (_, path) -> Path.of(path).toAbsolutePath().normalize().toString());
       } catch (InvalidPathException e) {
-        throw new StartupException(where + "path is not a path: " + e.getReason(), e);
+        throw new StartupException(where + "invalid path: " + e.getReason(), e);
       }
     }
     return settings;
@@ -158,9 +159,8 @@ final class OriginConfigParser {
         : Long.valueOf(positive("[health] timeout_ms", health.timeoutMs()));
   }
 
-  /// Failures in a row that make an origin unhealthy, by kind, for those kinds of which it is said.
-  /// What is said of all leaves disks of this machine alone: there the first failure counts, unless
-  /// they are named.
+  /// Returns the configured failure thresholds by origin kind. The global threshold does not apply
+  /// to local disks, which become unhealthy on the first failure unless configured explicitly.
   static Map<String, Integer> unhealthyThresholds(TomlConfig file) {
     var thresholds = new TreeMap<String, Integer>();
     var health = file.health();
@@ -183,7 +183,7 @@ final class OriginConfigParser {
           OriginKind.of(word)
               .orElseThrow(() ->
                   new StartupException(
-                      where + "'" + word + "' is not known; known: " + OriginKind.words()));
+                      where + "unknown kind '" + word + "'; expected one of: " + OriginKind.words()));
       thresholds.put(kind.word(), positive(where + word, threshold));
     });
     return thresholds;

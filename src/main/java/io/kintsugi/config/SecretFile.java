@@ -12,7 +12,8 @@ import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
 
-/// A small file that only its owner may read, whole or not there at all after a crash.
+/// Reads and writes files that hold secrets, reporting I/O errors as [StartupException]. Writes are
+/// atomic and use mode 0600.
 public final class SecretFile {
   private SecretFile() {}
 
@@ -20,11 +21,10 @@ public final class SecretFile {
     try {
       return Files.readString(file);
     } catch (IOException e) {
-      throw new StartupException("cannot read " + file + ": " + e.getMessage(), e);
+      throw new StartupException("Cannot read " + file + ": " + e.getMessage(), e);
     }
   }
 
-  /// Whether others than its owner may read it.
   public static boolean isOpenToOthers(Path file) {
     try {
       var rights = Files.getPosixFilePermissions(file);
@@ -55,7 +55,7 @@ public final class SecretFile {
         directory.force(true);
       }
     } catch (IOException e) {
-      throw new StartupException("cannot write " + file + ": " + e.getMessage(), e);
+      throw new StartupException("Cannot write " + file + ": " + e.getMessage(), e);
     }
   }
 }

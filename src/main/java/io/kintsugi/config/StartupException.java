@@ -1,6 +1,6 @@
 package io.kintsugi.config;
 
-/// Why a node does not start, in a sentence for the one who started it.
+/// Thrown when a node cannot start. The message is shown to the operator without a stack trace.
 public final class StartupException extends RuntimeException {
   public StartupException(String message) {
     super(message);

@@ -22,7 +22,7 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// `kintsugi.toml` as it was read: every key may be absent, no key may be unknown.
+/// Parsed contents of `kintsugi.toml`. All keys are optional; unknown keys are rejected.
 record TomlConfig(
     @Nullable String node,
     @Nullable String data,
@@ -57,7 +57,7 @@ record TomlConfig(
       @Nullable String grace,
       @JsonProperty("compact_below_percent") @Nullable Integer compactBelowPercent) {}
 
-  /// How all origins together are used.
+  /// Placement and failover settings for all origins.
   record Pool(
       @Nullable String strategy,
       @JsonProperty("replication_factor") @Nullable Integer replicationFactor,
@@ -71,15 +71,17 @@ record TomlConfig(
       @JsonProperty("unhealthy_threshold") @Nullable Integer unhealthyThreshold,
       @JsonProperty("per_origin_thresholds") @Nullable Map<String, Integer> perOriginThresholds) {}
 
+  /// The `[cache]` table.
+  ///
   /// @param content off, remote or all
-  /// @param metadataCacheMb what may be remembered of federated buckets for the time when none of
-  ///   their origins answers; everything else is in the catalog
+  /// @param metadataCacheMb size of the cache that serves federated bucket metadata during an
+  ///     outage
   record Cache(
       @Nullable String content,
       @JsonProperty("metadata_cache_mb") @Nullable Integer metadataCacheMb,
       @JsonProperty("content_cache_gb") @Nullable Integer contentCacheGb) {}
 
-  /// One origin. What is not named here is a setting of its kind.
+  /// One `[[origins]]` entry. Keys without a field are driver settings.
   static final class OriginTable {
     @JsonProperty @Nullable String id;
 
@@ -110,16 +112,16 @@ record TomlConfig(
 
     @JsonProperty @Nullable Double weight;
 
-    /// `shards`, or `files` for one that holds plain files of others.
+    /// `shards`, or `files` for an origin that holds plain files of a federated bucket.
     @JsonProperty @Nullable String role;
 
     private final Map<String, String> settings = new TreeMap<>();
 
-    /// What a kind of origin has to be told; which kind knows which is checked with all of it.
+    /// Collects a driver setting. [OriginConfigParser] checks that it applies to the origin's kind.
     @JsonAnySetter
     void set(String name, Object value) {
       if (!OriginKind.allSettings().contains(name) && !isSecret(name)) {
-        throw new IllegalArgumentException("unknown key '" + name + "' of an origin");
+        throw new IllegalArgumentException("unknown origin key '" + name + "'");
       }
       settings.put(name, String.valueOf(value));
     }
@@ -136,8 +138,8 @@ record TomlConfig(
   private static final TomlMapper MAPPER =
       TomlMapper.builder().enable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES).build();
 
-  /// The file that is named, by a flag or else by KINTSUGI_CONFIG, or the one in the working
-  /// directory, if there is one.
+  /// Loads the file given by the flag, else by KINTSUGI_CONFIG, else `./kintsugi.toml` if it
+  /// exists.
   static TomlConfig find(@Nullable String flag, Map<String, String> env) {
     var named = flag != null ? flag : env.get("KINTSUGI_CONFIG");
     if (named != null && !named.isEmpty()) {
@@ -153,7 +155,7 @@ record TomlConfig(
       return MAPPER.readValue(text, TomlConfig.class);
     } catch (UnrecognizedPropertyException e) {
       throw new StartupException(
-          "%s: unknown key '%s'; known here: %s"
+          "%s: unknown key '%s'; expected one of: %s"
               .formatted(place(file, text, e), e.getPropertyName(), e.getKnownPropertyIds()),
           e);
     } catch (JsonMappingException e) {
@@ -178,12 +180,12 @@ record TomlConfig(
     var name = steps.getLast().getFieldName();
     var given =
         e instanceof InvalidFormatException format ? ", not '" + format.getValue() + "'" : "";
-    return (name == null ? "this" : name) + " must be " + wanted(wrong.getTargetType()) + given;
+    return (name == null ? "value" : name) + " must be " + wanted(wrong.getTargetType()) + given;
   }
 
   private static String wanted(@Nullable Class<?> type) {
     if (type == Integer.class || type == Long.class) {
-      return "a whole number";
+      return "an integer";
     }
     if (type == Double.class) {
       return "a number";
@@ -194,20 +196,21 @@ record TomlConfig(
     if (type == String.class) {
       return "text";
     }
-    return type != null && List.class.isAssignableFrom(type) ? "a list" : "a table of its own";
+    return type != null && List.class.isAssignableFrom(type) ? "a list" : "a table";
   }
 
   private static String text(Path file) {
     try {
       return Files.readString(file);
     } catch (NoSuchFileException e) {
-      throw new StartupException("no configuration file " + file, e);
+      throw new StartupException("Configuration file not found: " + file, e);
     } catch (IOException e) {
-      throw new StartupException("cannot read " + file + ": " + e.getMessage(), e);
+      throw new StartupException("Cannot read " + file + ": " + e.getMessage(), e);
     }
   }
 
-  /// The parser knows no lines once the text is a tree; the keys on the way to the fault do.
+  /// Jackson reports no line numbers for TOML mapping errors, so the line is found by searching the
+  /// text for the error's key path.
   private static String place(Path file, String text, JsonMappingException e) {
     int line = line(text.lines().toList(), e.getPath());
     return line == 0 ? file.toString() : file + " line " + line;
@@ -227,7 +230,7 @@ record TomlConfig(
     return at;
   }
 
-  /// Whether a line bears the key, or begins the next element of the list above.
+  /// Returns whether the line contains the key or, for an array index, starts an array element.
   private static boolean names(
       String line, JsonMappingException.Reference step, List<JsonMappingException.Reference> path) {
     var key = step.getFieldName() == null ? path.getFirst().getFieldName() : step.getFieldName();

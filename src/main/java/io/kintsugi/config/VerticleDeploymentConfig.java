@@ -19,12 +19,12 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// `verticles.json`: which verticles this node deploys, in order. An unknown key or a missing class
-/// stops the start.
+/// Parsed contents of `verticles.json`: the verticles to deploy, in order. An unknown key or class
+/// causes a [StartupException].
 public record VerticleDeploymentConfig(List<Entry> entries) {
-  /// One verticle.
+  /// Deployment options of one verticle.
   ///
-  /// @param required if it does not start, the node does not
+  /// @param required whether a failed deployment aborts node startup
   public record Entry(
       String name,
       Class<? extends Deployable> type,
@@ -48,8 +48,8 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
           .enable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
           .build();
 
-  /// What these know they keep for themselves: a question that comes to another instance would be
-  /// answered by one that was told nothing.
+  /// Verticles with in-memory state. The bus distributes requests round-robin, so a second instance
+  /// would respond from incomplete state.
   private static final Set<String> ALONE =
       Set.of(
           "catalog", "origin", "journal", "collect", "policy", "member", "cache", "scan", "heal",
@@ -64,13 +64,13 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
       return of(file, MAPPER.readValue(Files.readString(file), Document.class));
     } catch (UnrecognizedPropertyException e) {
       throw new StartupException(
-          "%s: unknown key '%s'; known here: %s"
+          "%s: unknown key '%s'; expected one of: %s"
               .formatted(file, e.getPropertyName(), e.getKnownPropertyIds()),
           e);
     } catch (JsonProcessingException e) {
       throw new StartupException(file + " cannot be read: " + e.getOriginalMessage(), e);
     } catch (IOException e) {
-      throw new StartupException("cannot read " + file.toAbsolutePath() + ": " + e.getMessage(), e);
+      throw new StartupException("Cannot read " + file.toAbsolutePath() + ": " + e.getMessage(), e);
     }
   }
 
@@ -86,7 +86,7 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
 
   private static Entry entry(String where, String name, @Nullable Verticle verticle) {
     if (verticle == null) {
-      throw new StartupException(where + ": an object is missing");
+      throw new StartupException(where + ": expected a JSON object");
     }
     int instances = verticle.instances() == null ? 1 : verticle.instances();
     if (instances < 1 || instances > 64) {
@@ -94,10 +94,7 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
     }
     if (instances > 1 && ALONE.contains(name)) {
       throw new StartupException(
-          where
-              + ": there can be one instance only, not "
-              + instances
-              + "; object, rest and s3 take more");
+          where + ": only one instance is allowed, not " + instances + "; only object, rest and s3 support several");
     }
     return new Entry(
         name,
@@ -115,7 +112,7 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
     try {
       return Class.forName(name).asSubclass(Deployable.class);
     } catch (ClassNotFoundException e) {
-      throw new StartupException(where + ": there is no class " + name, e);
+      throw new StartupException(where + ": class not found: " + name, e);
     } catch (ClassCastException e) {
       throw new StartupException(where + ": " + name + " is not a verticle", e);
     }

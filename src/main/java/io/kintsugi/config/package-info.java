@@ -1,4 +1,5 @@
-/// Describe this package.
+/// Loads and validates startup configuration from flags, environment variables, `kintsugi.toml` and
+/// `verticles.json`.
 @NullMarked
 package io.kintsugi.config;
 

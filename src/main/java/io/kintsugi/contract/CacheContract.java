@@ -6,53 +6,50 @@ import io.kintsugi.core.stream.StreamOffer;
 import io.kintsugi.core.stream.StreamTicket;
 import java.time.Instant;
 
-/// Copies of objects on this node's own disk, for the time when no origin answers. They are never
-/// the truth, and never served while enough of its origins are well: a version of an object does
-/// not change, so a copy of it is right or damaged, and cannot be old.
+/// The bus API of the offline cache, which keeps copies of objects on the node's local disk.
+///
+/// Copies are served only when the origins cannot serve the object. Versions are immutable, so a
+/// copy can be corrupt but never stale.
 public final class CacheContract {
-  /// Whether a copy of this version should be offered.
+  /// Returns whether the cache would accept a copy of this version.
   public static final RpcMethod<WantCopy, Wanted> WANT_COPY =
       new RpcMethod<>("cache.call.want-copy.v1", WantCopy.class, Wanted.class);
 
-  /// Ask with [io.kintsugi.core.bus.MessageBus#askWhile]. A stream that is aborted leaves no copy.
+  /// Stores a copy. Send it with `requestWithBody`. Fails with `CONFLICT` if the version is not
+  /// admitted. An aborted stream leaves no copy.
   public static final RpcMethod<StoreCopy, EmptyResponse> STORE_COPY =
       new RpcMethod<>("cache.call.store-copy.v1", StoreCopy.class, EmptyResponse.class);
 
-  /// Answers once the first bytes were verified; they follow on the ticket's stream. Fails with
-  /// NOT_FOUND if there is no copy, and CORRUPT if it is damaged, in which case it is gone then.
+  /// Responds once the first block is verified, then streams the data. Fails with `NOT_FOUND` on a
+  /// miss, `INVALID_RANGE`, `UNAVAILABLE` on an I/O error, or `CORRUPT`, which also deletes the
+  /// copy.
   public static final RpcMethod<ReadCopy, CopyOpened> READ_COPY =
       new RpcMethod<>("cache.call.read-copy.v1", ReadCopy.class, CopyOpened.class);
 
   public static final RpcMethod<GetCache, CacheView> GET_CACHE =
       new RpcMethod<>("cache.call.get-cache.v1", GetCache.class, CacheView.class);
 
-  /// A version that somebody is about to read whole.
+  /// A version that a client is about to read in full.
   ///
   /// @param versionId 32 hex digits
-  /// @param remote whether some of its shards lie on an origin that is not local
+  /// @param remote whether any of its shards is on a remote origin
   public record WantCopy(String versionId, long sizeBytes, boolean remote) {}
 
-  /// Whether, and why or why not.
-  ///
-  /// @param reason wanted, off, local, too-large, there, busy, disk-full; off and local hold for
-  ///   the life of the node
+  /// The admission decision and its reason. The reasons `off` and `local` apply until the node
+  /// restarts.
   public record Wanted(boolean wanted, String reason) {}
 
-  /// The whole of one version.
   public record StoreCopy(String versionId, long sizeBytes, StreamOffer body) {}
 
   public record ReadCopy(String versionId, long offset, long lengthBytes, StreamTicket into) {}
 
-  /// A copy that is being given out.
-  ///
-  /// @param stored when it was made
   public record CopyOpened(Instant stored) {}
 
   public record GetCache() {}
 
-  /// How the cache fares since the node began.
+  /// Cache usage, with counters since the node started.
   ///
-  /// @param mode off, remote or all
+  /// @param mode `off`, `remote` or `all`
   public record CacheView(
       String mode,
       long limitBytes,

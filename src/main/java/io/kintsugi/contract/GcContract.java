@@ -7,57 +7,59 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Giving back the space of what nobody needs any more, and the brake that stops it.
+/// Event-bus API of garbage collection (GC) and of safe mode, which suspends deletions on an
+/// origin.
 public final class GcContract {
   public static final RpcMethod<SubsystemStatus.Ask, SubsystemStatus> STATUS =
       new RpcMethod<>("collect.call.status.v1", SubsystemStatus.Ask.class, SubsystemStatus.class);
   public static final RpcMethod<GetCollection, Collection> GET_COLLECTION =
       new RpcMethod<>("collect.call.get-collection.v1", GetCollection.class, Collection.class);
 
-  /// Begins a pass now, unless one is under way.
+  /// Starts a GC pass unless one is running. Responds without waiting for the pass to end.
   public static final RpcMethod<RunCollection, Collection> RUN_COLLECTION =
       new RpcMethod<>("collect.call.run-collection.v1", RunCollection.class, Collection.class);
 
-  /// Looks at a braked origin, and releases it if it is well and what scans verified there since it
-  /// was braked is sound.
+  /// Takes an origin out of safe mode if it is healthy and scans have found its data intact since
+  /// it entered safe mode. Otherwise the response gives the reason for staying.
   public static final RpcMethod<ReviewBrake, BrakeMoved> REVIEW_BRAKE =
       new RpcMethod<>("collect.call.review-brake.v1", ReviewBrake.class, BrakeMoved.class);
 
   public static final Topic<BrakeMoved> BRAKE_MOVED =
       new Topic<>("collect.event.brake-moved.v1", BrakeMoved.class);
 
-  /// Too much on an origin looks like litter to be believed: nothing is collected there.
+  /// Published when an origin has implausibly many orphans. GC keeps them until an operator
+  /// confirms.
   public static final Topic<OrphansDoubted> ORPHANS_DOUBTED =
       new Topic<>("collect.event.orphans-doubted.v1", OrphansDoubted.class);
 
   public record GetCollection() {}
 
-  /// Asks for a pass.
+  /// Options of a GC pass.
   ///
-  /// @param believe an origin whose orphans somebody vouches for, however many; null: none. What
-  ///   the catalog itself will not hand out stays
+  /// @param confirmOrphans id of an origin whose orphans may be collected regardless of their
+  ///     number, or null. The catalog's own safeguards still apply
   public record RunCollection(@Nullable String believe) {}
 
-  /// Asks whether a brake can be released.
+  /// Identifies the origin to take out of safe mode.
   ///
-  /// @param force an operator says so: released whatever is found
+  /// @param force whether to skip the health and scan checks
   public record ReviewBrake(String originId, boolean force) {}
 
-  /// How the brake of an origin stands.
+  /// Safe-mode state of an origin.
   ///
-  /// @param reason null: released
+  /// @param reason why the origin is in safe mode, or null if it is not
   public record BrakeMoved(String originId, @Nullable String reason) {}
 
-  /// What is not believed of an origin.
+  /// The counts that exceeded the orphan limit.
   ///
-  /// @param orphans names that would have been collected
-  /// @param names that rows point to there
+  /// @param orphans files that would have been collected
+  /// @param referencedFiles files on the origin that the catalog references
   public record OrphansDoubted(String originId, long orphans, long names) {}
 
-  /// What waits to be given back, and what was.
+  /// Pending and reclaimed garbage across all origins.
   ///
-  /// @param lastPass when the last one ended
-  /// @param deadSegments wait for the grace
+  /// @param lastPass when the last pass ended, or null before the first
+  /// @param deadSegments deleted segments that are still in their grace period
   public record Collection(
       boolean running,
       @Nullable Instant lastPass,
@@ -69,11 +71,11 @@ public final class GcContract {
     }
   }
 
-  /// Of one origin.
+  /// GC statistics of one origin.
   ///
-  /// @param state what the last pass did there, such as `done`, or why it left it alone
-  /// @param waitingNames shards that nobody needs and that are still there
-  /// @param unreferenced names in no row, of which `orphans` are known to be nobody's
+  /// @param state the result of the last pass, such as `done`, or the reason it skipped the origin
+  /// @param pendingFiles garbage shards that have not been deleted yet
+  /// @param unreferenced files without a catalog row, of which `orphans` are confirmed orphans
   public record OriginCollection(
       String originId,
       String state,
@@ -88,13 +90,13 @@ public final class GcContract {
       @Nullable String braked,
       Compaction compaction) {}
 
-  /// How the packs of one origin stand.
+  /// Pack compaction statistics of one origin.
   ///
-  /// @param sparsePacks how many held little that lives when they were looked at last
-  /// @param reclaimableBytes what is dead in them
-  /// @param pack the one that is being rewritten; null: none
-  /// @param movedRecords how many were moved since the node started
-  /// @param movedBytes of them
+  /// @param sparsePacks packs that held little live data at the last check
+  /// @param reclaimableBytes dead bytes in those packs
+  /// @param pack the pack being compacted, or null
+  /// @param movedRecords records moved since the node started
+  /// @param movedBytes total size of those records
   public record Compaction(
       long sparsePacks,
       long reclaimableBytes,

@@ -12,19 +12,24 @@ import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
-/// Mending: what the healer can be asked, and what it says.
+/// Event-bus API of the heal service: on-demand heal requests, statistics and events.
 public final class HealContract {
   public static final Topic<HealEnded> HEAL_ENDED =
       new Topic<>("heal.event.heal-ended.v1", HealEnded.class);
 
-  /// A hint that damage was reported: the healer looks at the queue now instead of later.
+  /// Wakes the heal scheduler before its next poll. The damage is already in the durable queue, so
+  /// a lost event only delays the heal.
   public static final Topic<DamageReported> DAMAGE_REPORTED =
       new Topic<>("heal.event.damage-reported.v1", DamageReported.class);
 
+  /// Queues an object for verification and repair. Fails with INVALID_REQUEST for a bad mode or
+  /// retry count, NOT_FOUND for an unknown object, and UNAVAILABLE until the heal policy has been
+  /// loaded.
   public static final RpcMethod<RequestHeal, HealRequest> REQUEST_HEAL =
       new RpcMethod<>("heal.call.request-heal.v1", RequestHeal.class, HealRequest.class);
   public static final RpcMethod<HealId, HealRequest> GET_HEAL =
       new RpcMethod<>("heal.call.get-heal.v1", HealId.class, HealRequest.class);
+  /// Lists heal requests. Fails with INVALID_REQUEST unless `max` is between 1 and 1,000.
   public static final RpcMethod<ListHeals, HealRequests> LIST_HEALS =
       new RpcMethod<>("heal.call.list-heals.v1", ListHeals.class, HealRequests.class);
   public static final RpcMethod<HealId, HealRequest> CANCEL_HEAL =
@@ -36,9 +41,7 @@ public final class HealContract {
   public static final RpcMethod<GetHealing, Healing> GET_HEALING =
       new RpcMethod<>("heal.call.get-healing.v1", GetHealing.class, Healing.class);
 
-  /// A claim that ended.
-  ///
-  /// @param outcome as in [CatalogHealContract.SettleHeal]
+  /// Published after the outcome of a heal attempt has been stored in the catalog.
   public record HealEnded(
       long taskId,
       String bucket,
@@ -51,7 +54,7 @@ public final class HealContract {
 
   public record DamageReported(String cause, int segments) {}
 
-  /// Asks to have an object checked and mended.
+  /// Identifies the object to verify and repair.
   ///
   /// @param mode RealTime, Background, OnDemand or Emergency
   /// @param maxRetries 0 to 100
@@ -69,10 +72,10 @@ public final class HealContract {
 
   public record GetHealing() {}
 
-  /// How healing goes now.
+  /// Heal task counts by state, and this node's repair totals.
   ///
-  /// @param shardsRepaired since this node started
-  /// @param bytesRepaired written by heals since this node started
+  /// @param shardsRepaired shards repaired since this node started
+  /// @param bytesRepaired bytes written by heals since this node started
   public record Healing(
       long queued,
       long waiting,

@@ -7,37 +7,39 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// The journal: every change of the catalog, on the origins themselves.
+/// Event-bus API of the journal, which replicates every catalog change to the origins so that the
+/// catalog can be rebuilt from them.
 public final class JournalContract {
   public static final RpcMethod<SubsystemStatus.Ask, SubsystemStatus> STATUS =
       new RpcMethod<>("journal.call.status.v1", SubsystemStatus.Ask.class, SubsystemStatus.class);
 
-  /// Answers once every change that was committed before the question lies on enough origins.
+  /// Responds once every change committed before the request is durable on enough origins.
+  /// Idempotent; fails with TIMEOUT after 10 seconds.
   public static final RpcMethod<Reach, Reached> REACH =
       new RpcMethod<>("journal.call.reach.v1", Reach.class, Reached.class, 10_000);
 
   public static final RpcMethod<GetJournal, JournalView> GET_JOURNAL =
       new RpcMethod<>("journal.call.get-journal.v1", GetJournal.class, JournalView.class);
 
-  /// Begins to rebuild the catalog from the origins; [#GET_JOURNAL] tells how it goes. CONFLICT
-  /// while the catalog is in use, or while a rebuild is under way.
+  /// Starts rebuilding the catalog from the origins; poll [#GET_JOURNAL] for progress. Fails with
+  /// CONFLICT if the catalog is in use or a rebuild is running.
   public static final RpcMethod<StartRebuild, JournalView> START_REBUILD =
       new RpcMethod<>("journal.call.start-rebuild.v1", StartRebuild.class, JournalView.class);
 
   public record Reach() {}
 
-  /// The last change that lies on enough origins.
+  /// Sequence number of the last change that is durable on enough origins.
   public record Reached(long seq) {}
 
   public record GetJournal() {}
 
-  /// How the journal is.
+  /// Replication state of the journal.
   ///
-  /// @param state free, or why the catalog may not be used, see [CatalogJournalContract.GuardState]
-  /// @param reachedSeq the last change that lies on enough origins; 0 before the first
-  /// @param copies on how many origins every change should lie
-  /// @param origins those that are written now
-  /// @param rebuild the latest one since the node started
+  /// @param state `free`, or the reason the catalog is fenced
+  /// @param durableSeq the last change that is durable on enough origins; 0 before the first
+  /// @param copies the number of origins that should hold each change
+  /// @param origins the origins currently written to
+  /// @param rebuild the latest rebuild since the node started, or null
   public record JournalView(
       String state,
       @Nullable String reason,
@@ -51,27 +53,27 @@ public final class JournalContract {
     }
   }
 
-  /// Asks for a rebuild.
+  /// Options of a catalog rebuild.
   ///
-  /// @param dryRun only tells what would be restored
-  /// @param acceptGap goes on where changes are missing
-  /// @param fromEmpty drops what the catalog holds, and begins anew
+  /// @param dryRun only report what would be restored
+  /// @param acceptGap continue past missing changes
+  /// @param fromEmpty discard the current catalog contents first
   public record StartRebuild(boolean dryRun, boolean acceptGap, boolean fromEmpty) {}
 
-  /// A rebuild and how it stands.
+  /// Progress and result of a catalog rebuild.
   ///
   /// @param phase reading, loading, replaying, adopting, finishing, done or failed
-  /// @param fromSeq what the catalog had before
-  /// @param toSeq the last change that the origins know
-  /// @param seq how far it has come
-  /// @param snapshotSeq the snapshot it began with; 0 if none
+  /// @param fromSeq the catalog's last change before the rebuild
+  /// @param toSeq the last change found on the origins
+  /// @param seq the last change applied so far
+  /// @param snapshotSeq the snapshot that was loaded, or 0 if none
   /// @param sources origins whose journals were read
-  /// @param gaps changes that no origin has any more, such as `17..20`
-  /// @param refused files and records that were not believed, and why
-  /// @param uncertain versions that lay whole on the origins and that no change tells of: adopted
-  /// @param notAdopted those that were not, and why
-  /// @param counts what the catalog holds now, or would hold
-  /// @param error why it failed
+  /// @param gaps ranges of changes missing from all origins, such as `17..20`
+  /// @param refused rejected files and records, with reasons
+  /// @param uncertain complete but unjournaled object versions that were adopted
+  /// @param notAdopted unjournaled versions that were skipped, with reasons
+  /// @param counts row counts of the rebuilt catalog (projected in a dry run)
+  /// @param error the failure message, or null
   public record RebuildView(
       boolean dryRun,
       String phase,

@@ -5,7 +5,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 
-/// This node: what runs on it, and how much it says.
+/// Bus API for the local node's deployment state and log levels. All calls are idempotent.
 public final class MemberContract {
   public static final RpcMethod<GetNode, Node> GET_NODE =
       new RpcMethod<>("member.call.get-node.v1", GetNode.class, Node.class);
@@ -16,10 +16,10 @@ public final class MemberContract {
 
   public record GetNode() {}
 
-  /// This node and what is deployed on it.
+  /// Identity and deployment state of the local node.
   ///
-  /// @param ready every required verticle is deployed
-  /// @param ports on which edges (`rest`, `s3`) listen
+  /// @param ready true once every required verticle is deployed
+  /// @param ports listening port by gateway (`rest`, `s3`)
   public record Node(
       String node,
       String version,
@@ -33,17 +33,18 @@ public final class MemberContract {
     }
   }
 
-  /// One deployed verticle.
+  /// Deployment result of one verticle.
   ///
-  /// @param state deployed or failed
+  /// @param state `deployed` or `failed`
   public record VerticleState(
       String name, String type, int instances, String threading, boolean required, String state) {}
 
   public record GetLogLevels() {}
 
-  /// Sets how much a feature says.
+  /// Changes a log level until the node restarts. Fails with INVALID_REQUEST for an unknown feature
+  /// or level.
   ///
-  /// @param feature a feature's name, or `root`
+  /// @param feature a feature name, or `root`
   /// @param level trace, debug, info, warn, error or off
   public record SetLogLevel(String feature, String level) {}
 

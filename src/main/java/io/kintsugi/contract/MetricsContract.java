@@ -7,9 +7,9 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 
-/// Figures: what edges tell of their requests, and what can be asked.
+/// Bus API for reporting counters and reading the node's metrics.
 public final class MetricsContract {
-  /// Published by edges and the object feature about once a second, summed up; never per request.
+  /// Counter increments, which each source aggregates and publishes about once per second.
   public static final Topic<Usage> USAGE =
       new Topic<>("metrics.event.usage-counted.v1", Usage.class);
 
@@ -20,10 +20,10 @@ public final class MetricsContract {
   public static final RpcMethod<SubsystemStatus.Ask, SubsystemStatus> STATUS =
       new RpcMethod<>("metrics.call.status.v1", SubsystemStatus.Ask.class, SubsystemStatus.class);
 
-  /// Counters since the last one of the same source.
+  /// Counter increments since the previous event from the same source.
   ///
   /// @param source s3, rest, object, origin or tree
-  /// @param counts names such as `requests_total{method="GET",status="200"}` to increments
+  /// @param increments keyed by series, such as `requests_total{method="GET",status="200"}`
   public record Usage(String source, Map<String, Long> counts) {
     public Usage {
       counts = Map.copyOf(counts);
@@ -32,30 +32,29 @@ public final class MetricsContract {
 
   public record Scrape() {}
 
-  /// All figures as text.
-  ///
-  /// @param text Prometheus text format 0.0.4
+  /// All metrics in Prometheus text format 0.0.4.
   public record Scraped(String text) {}
 
-  /// Asks for figures over a period back from now.
+  /// Queries metrics over a period that ends now. Fails with VALIDATION_ERROR for an unknown name
+  /// or a period outside 1 ms to 24 h.
   ///
-  /// @param metrics names with or without unit suffix; empty: all
+  /// @param metrics metric names, with or without unit suffix; empty selects all
   public record QueryMetrics(long periodMillis, List<String> metrics) {
     public QueryMetrics {
       metrics = List.copyOf(metrics);
     }
   }
 
-  /// Figures that nobody knows now are left out.
+  /// Result of a query. Metrics whose source is unavailable are omitted.
   public record MetricValues(Instant start, Instant end, List<MetricValue> metrics) {
     public MetricValues {
       metrics = List.copyOf(metrics);
     }
   }
 
-  /// One figure.
+  /// One metric in a query result.
   ///
-  /// @param value the latest for gauges and ratios, the increase over the period for counters
+  /// @param value the latest value of a gauge, or the increase of a counter over the period
   public record MetricValue(String name, double value, String unit, Map<String, String> labels) {
     public MetricValue {
       labels = Map.copyOf(labels);

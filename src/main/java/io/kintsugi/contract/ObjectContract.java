@@ -11,32 +11,41 @@ import java.time.Instant;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Bytes of objects in and out. The asker checks what only it can (signatures, declared digests)
-/// and ends the stream only if they hold: a stream that is aborted leaves no object.
+/// The bus API for reading, writing and copying object data.
+///
+/// The caller verifies signatures and declared checksums, and ends the body stream only if they
+/// match. An aborted stream creates no object.
 public final class ObjectContract {
-  /// A hint for those who work in the background: who asks in the foreground comes first.
+  /// Reports foreground load so that background work can yield to clients.
   public static final Topic<LoadReported> LOAD_REPORTED =
       new Topic<>("object.event.load-reported.v1", LoadReported.class);
 
-  /// Nobody waits for the answer to a PUT any more. Whoever sent it may write the same key anew,
-  /// and must not find the old bytes behind the new ones.
+  /// Signals that the client no longer waits for a PUT. The PUT should not commit, because it could
+  /// overwrite a newer write by the same client.
   public static final Topic<PutForsaken> PUT_FORSAKEN =
       new Topic<>("object.event.put-forsaken.v1", PutForsaken.class);
 
-  /// The same of a copy.
+  /// The equivalent of [#PUT_ABANDONED] for copies.
   public static final Topic<CopyForsaken> COPY_FORSAKEN =
       new Topic<>("object.event.copy-forsaken.v1", CopyForsaken.class);
 
-  /// Ask with [io.kintsugi.core.bus.MessageBus#askWhile]: the answer comes when the object is
-  /// committed.
+  /// Stores an object and responds after the commit. Send it with `requestWithBody`. Not
+  /// idempotent: each request writes a new version.
+  ///
+  /// Fails with `NOT_FOUND` (bucket), `INVALID_REQUEST` (wrong body size), `PRECONDITION_FAILED`,
+  /// `STORAGE_ERROR` (origins full), `UNAVAILABLE` (too few origins or overload) or `TIMEOUT`
+  /// (commit outcome unknown).
   public static final RpcMethod<PutObject, Stored> PUT_OBJECT =
       new RpcMethod<>("object.call.put-object.v1", PutObject.class, Stored.class);
 
-  /// Answers with the head at once; the bytes follow on the ticket's stream.
+  /// Responds with the metadata once the first stripe is verified, then streams the data.
+  ///
+  /// Fails with `NOT_FOUND`, `INVALID_RANGE`, `UNAVAILABLE` (too few reachable shards or overload)
+  /// or `CORRUPT` (too few intact shards). Later failures abort the stream.
   public static final RpcMethod<GetObject, Reading> GET_OBJECT =
       new RpcMethod<>("object.call.get-object.v1", GetObject.class, Reading.class);
 
-  /// Ask with [io.kintsugi.core.bus.MessageBus#askWhile].
+  /// Stores a part like [#PUT_OBJECT]. Fails with `NOT_FOUND` if the upload does not exist.
   public static final RpcMethod<PutPart, PartStored> PUT_PART =
       new RpcMethod<>("object.call.put-part.v1", PutPart.class, PartStored.class);
 
@@ -45,18 +54,19 @@ public final class ObjectContract {
   public static final RpcMethod<CopyPart, PartStored> COPY_PART =
       new RpcMethod<>("object.call.copy-part.v1", CopyPart.class, PartStored.class, 3_600_000);
 
-  /// Reads a segment, writes it anew with its bucket's layout, and has the catalog swap the two.
+  /// Rewrites a segment with its bucket's layout and swaps it in the catalog. Fails with
+  /// `UNAVAILABLE` if too few origins are writable, or `CORRUPT` if the data does not match its
+  /// MD5.
   public static final RpcMethod<RelaySegment, Relaid> RELAY_SEGMENT =
       new RpcMethod<>("object.call.relay-segment.v1", RelaySegment.class, Relaid.class, 3_600_000);
 
-  /// A segment to be written anew. Task and attempt are those of the claim on its heal row.
+  /// A segment to restripe. `taskId` and `attempt` identify the claim on its heal task.
   public record RelaySegment(
       String bucket, String key, String versionId, Segment segment, long taskId, int attempt) {}
 
-  /// What became of it.
+  /// The result of a restripe.
   ///
-  /// @param outcome relaid, gone (it died meanwhile) or unneeded (its bucket wants no more than it
-  ///   has)
+  /// @param outcome restriped, gone (deleted concurrently) or unneeded (already wide enough)
   public record Relaid(String outcome) {
     public static final String RELAID = "relaid";
     public static final String GONE = "gone";
@@ -65,7 +75,7 @@ public final class ObjectContract {
 
   /// An object to store.
   ///
-  /// @param sizeBytes exactly as many bytes must come
+  /// @param sizeBytes the exact length of the body
   public record PutObject(
       String bucket,
       String key,
@@ -81,25 +91,25 @@ public final class ObjectContract {
     }
   }
 
-  /// A PUT of an object, a part or a file of a tree, known by its body.
+  /// Identifies the PUT of an object, part or tree file by its body stream.
   public record PutForsaken(StreamOffer body) {}
 
-  /// A copy of an object or a part, known by the id that it was asked for with.
+  /// Identifies an object or part copy by its request id.
   public record CopyForsaken(String requestId) {}
 
-  /// An object that is stored.
+  /// A committed object version.
   ///
-  /// @param publicId what clients call its version; null where the bucket never kept versions
-  /// @param sourcePublicId likewise of the version that was copied, if any was
+  /// @param publicId the S3 version id, or null if the bucket was never versioned
+  /// @param sourcePublicId the S3 version id of the copy source, if any
   public record Stored(
       String versionId,
       ObjectInfo info,
       @Nullable String publicId,
       @Nullable String sourcePublicId) {}
 
-  /// A range is `first`..`last` (last null: to the end), or the last `suffixBytes`; all null: the
-  /// whole object. A range that misses the object fails with INVALID_RANGE and `size` in the
-  /// details.
+  /// Reads bytes `first` to `last` inclusive (to the end if `last` is null), the final
+  /// `suffixBytes`, or the entire object if all three are null. An unsatisfiable range fails with
+  /// `INVALID_RANGE` and the detail `size`.
   public record GetObject(
       String bucket,
       String key,
@@ -109,13 +119,12 @@ public final class ObjectContract {
       @Nullable Long suffixBytes,
       StreamTicket into) {}
 
-  /// The head of what is being read.
+  /// Describes the data that follows on the stream.
   ///
-  /// @param offset of the first byte that follows
-  /// @param lengthBytes how many bytes follow
-  /// @param publicId what clients call the version; null where the bucket never kept versions
-  /// @param copied when the copy was made that stands in for shards which cannot be read; null: the
-  ///   bytes come from shards
+  /// @param offset the object offset of the first streamed byte
+  /// @param publicId the S3 version id, or null if the bucket was never versioned
+  /// @param cachedAt when the cache entry that serves this read was stored, or null if it is served
+  ///     from shards
   public record Reading(
       String versionId,
       ObjectInfo info,
@@ -123,7 +132,7 @@ public final class ObjectContract {
       long lengthBytes,
       @Nullable String publicId,
       @Nullable Instant copied) {
-    /// Bytes from shards.
+    /// Describes a read that is served from shards.
     public Reading(
         String versionId,
         ObjectInfo info,
@@ -137,19 +146,19 @@ public final class ObjectContract {
   public record PutPart(
       String bucket, String key, String uploadId, int number, long sizeBytes, StreamOffer body) {}
 
-  /// A part that is stored.
+  /// A committed part.
   ///
-  /// @param sourcePublicId what clients call the version that was copied; null if none was
+  /// @param sourcePublicId the S3 version id of the copy source, if any
   public record PartStored(String etag, long sizeBytes, @Nullable String sourcePublicId) {
     public PartStored(String etag, long sizeBytes) {
       this(etag, sizeBytes, null);
     }
   }
 
-  /// Writes new segments from the verified bytes of another object.
+  /// Copies an object by writing its verified data to new segments.
   ///
-  /// @param info null: content type, headers and metadata of the source are kept
-  /// @param requestId by which it can be forsaken; null: it cannot
+  /// @param info the new content type, headers and metadata, or null to keep those of the source
+  /// @param requestId the id for [#COPY_ABANDONED], or null if the copy cannot be abandoned
   public record CopyObject(
       String sourceBucket,
       String sourceKey,
@@ -161,7 +170,8 @@ public final class ObjectContract {
       WritePrecondition condition,
       @Nullable String requestId) {}
 
-  /// Likewise a part. A range that is not wholly within the source fails with INVALID_RANGE.
+  /// Copies a range of an object to a part. Fails with `INVALID_RANGE` if the range extends beyond
+  /// the source.
   public record CopyPart(
       String sourceBucket,
       String sourceKey,
@@ -175,14 +185,11 @@ public final class ObjectContract {
       int number,
       @Nullable String requestId) {}
 
-  /// How the data path of one verticle instance is doing, once a second while anybody wants
-  /// something of it.
+  /// The foreground load of one verticle instance, published every second while it is active.
   ///
-  /// @param source tells instances apart
-  /// @param inFlight operations that have not ended
-  /// @param operations how many ended in that second; without those whose time is their sender's
-  /// @param p50Millis until the first byte was verified (reads) or the object committed (writes)
-  /// @param p99Millis likewise
+  /// @param source identifies the instance
+  /// @param operations the operations completed in that second, excluding large uploads
+  /// @param p50Millis the median time to the first verified byte (reads) or to the commit (writes)
   public record LoadReported(
       String source, int inFlight, long operations, double p50Millis, double p99Millis) {}
 

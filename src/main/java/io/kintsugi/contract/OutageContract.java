@@ -6,17 +6,18 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Origins that are away, and what the healer makes of it.
+/// Event-bus API for origin outages and the backfill that rebuilds their shards elsewhere.
 public final class OutageContract {
-  /// Published whenever the state of an origin or what holds its rebuild up has changed.
+  /// Published when an origin's outage state or the reason backfill is blocked changes.
   public static final Topic<AbsenceReport> ABSENCES_CHANGED =
       new Topic<>("heal.event.absences-changed.v1", AbsenceReport.class);
 
   public static final RpcMethod<GetAbsences, AbsenceReport> GET_ABSENCES =
       new RpcMethod<>("heal.call.get-absences.v1", GetAbsences.class, AbsenceReport.class);
 
-  /// Counts an origin that is away as lost from now on, without waiting for `rebuild_after`, or
-  /// takes that back. CONFLICT if it is here, NOT_FOUND if there is none of that name.
+  /// Marks a down origin as lost without waiting for `rebuild_after`, or clears the mark.
+  /// Idempotent. Fails with CONFLICT when marking an origin that is up, and with NOT_FOUND for an
+  /// unknown origin.
   public static final RpcMethod<SetLost, AbsenceReport> SET_LOST =
       new RpcMethod<>("heal.call.set-origin-lost.v1", SetLost.class, AbsenceReport.class);
 
@@ -24,18 +25,18 @@ public final class OutageContract {
 
   public record SetLost(String originId, boolean lost) {}
 
-  /// An origin that is not simply here.
+  /// An ongoing outage.
   ///
-  /// @param state away, absent (longer than `rebuild_after`), lost (declared) or returning (here,
-  ///   but not for long enough to be relied on)
-  /// @param since when it was first found away
+  /// @param state `away` (down), `absent` (out: down for longer than `rebuild_after`), `lost`
+  ///     (marked by an operator) or `returning` (up, but not yet stable)
+  /// @param since when the origin was first found down
   public record AbsentOrigin(String originId, String state, Instant since) {}
 
-  /// How it stands with what is away.
+  /// All ongoing outages and the state of their backfill.
   ///
-  /// @param code NO_SPARE_DOMAIN or TOO_MANY_ABSENT if that holds a rebuild up; null: nothing does
-  /// @param segments how many it holds up
-  /// @param message the same for a person
+  /// @param code NO_SPARE_DOMAIN or TOO_MANY_ABSENT if backfill is blocked, otherwise null
+  /// @param segments the number of blocked segments
+  /// @param message a description of the block for operators, or null
   public record AbsenceReport(
       List<AbsentOrigin> origins,
       @Nullable String code,

@@ -8,9 +8,12 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// What people want of scanning and healing, and whether the two run at all. Applied at once.
+/// Bus API for the scan and heal policies, and for starting and stopping both subsystems.
+///
+/// Changes are persisted and take effect immediately. A change fails with INVALID_REQUEST if one
+/// field is invalid and with VALIDATION_ERROR if several are; the failure details name the fields.
 public final class PolicyContract {
-  /// Carries every policy whole; also published once when the policies are first known.
+  /// Carries all policies. Published after every change and after the policies are loaded.
   public static final Topic<Policies> POLICIES_CHANGED =
       new Topic<>("policy.event.policies-changed.v1", Policies.class);
 
@@ -29,14 +32,14 @@ public final class PolicyContract {
 
   public record Policies(ScanPolicy scan, HealPolicy heal, SystemState system) {}
 
-  /// How scanning is done.
+  /// Scan settings.
   ///
-  /// @param version counts changes, from 1
-  /// @param defaultScanMode Quick, Normal or Deep
-  /// @param defaultScanIntervalMillis between two scans that nobody asked for
-  /// @param deepScanProbability 0 to 1: how likely such a scan is a deep one
-  /// @param bandwidthLimitMbps 10^6 bytes a second over all scanners of a node; 0 is no limit
-  /// @param priorityBuckets scanned first
+  /// @param version starts at 1 and increases with every change
+  /// @param defaultScanIntervalMillis time between scheduled scans
+  /// @param deepScanProbability probability (0 to 1) that a scheduled scan is a deep scan
+  /// @param bandwidthLimitMbps megabytes (10^6 bytes) per second for all scanners of a node; 0
+  ///     means unlimited
+  /// @param priorityBuckets buckets that are scanned first
   public record ScanPolicy(
       long version,
       String defaultScanMode,
@@ -51,13 +54,14 @@ public final class PolicyContract {
     }
   }
 
-  /// How healing is done.
+  /// Heal settings.
   ///
-  /// @param maxWorkers as given to system/start; of it and `maxConcurrentHeals` the smaller wins
-  /// @param queueCapacity how many requests of callers may be open
-  /// @param priorityMapping keys critical_buckets, important_buckets, standard_buckets
-  /// @param rebuildAfterMillis how long an origin may be away before its shards are rebuilt
-  ///   elsewhere; [#NEVER]: they are not; null: nobody has said, so half an hour
+  /// @param maxWorkers set by [StartSystem]; the smaller of this and `maxConcurrentHeals` applies
+  /// @param queueCapacity maximum number of open heal requests from clients
+  /// @param priorityMapping priority for `critical_buckets`, `important_buckets` and
+  ///     `standard_buckets`
+  /// @param rebuildAfterMillis how long an origin may be down before its shards are rebuilt
+  ///     elsewhere, or [#NEVER]; null means 30 minutes
   public record HealPolicy(
       long version,
       int maxConcurrentHeals,
@@ -68,7 +72,7 @@ public final class PolicyContract {
       int maxWorkers,
       int queueCapacity,
       @Nullable Long rebuildAfterMillis) {
-    /// For what is away stays away.
+    /// Value of `rebuildAfterMillis` that disables automatic rebuilding.
     public static final long NEVER = 0;
 
     private static final long REBUILD_AFTER_MILLIS = 1_800_000;
@@ -77,7 +81,7 @@ public final class PolicyContract {
       priorityMapping = Map.copyOf(priorityMapping);
     }
 
-    /// A policy that says nothing of what is away.
+    /// Creates a policy with the default rebuild delay.
     public HealPolicy(
         long version,
         int maxConcurrentHeals,
@@ -99,16 +103,15 @@ public final class PolicyContract {
           null);
     }
 
-    /// What holds of what is away: [#NEVER], or after so many milliseconds.
+    /// Returns the configured or default rebuild delay, or [#NEVER].
     public long rebuildAfter() {
       return rebuildAfterMillis == null ? REBUILD_AFTER_MILLIS : rebuildAfterMillis;
     }
   }
 
-  /// Whether scanning and healing run.
+  /// Run state of scanning and healing. Reads and writes are served in either state.
   ///
-  /// @param status Running or Stopped: whether scanning and healing run; the data path always does
-  /// @param startedAt when it was last started
+  /// @param startedAt time of the most recent start
   public record SystemState(
       long version,
       String systemId,
@@ -117,9 +120,10 @@ public final class PolicyContract {
       int eventBufferSize,
       int maxConcurrentOperations) {}
 
-  /// Null fields stay as they are.
+  /// Updates the scan policy. Null fields keep their value.
   ///
-  /// @param ifVersion the version the caller saw, else PRECONDITION_FAILED; null for any
+  /// @param expectedVersion if set, the call fails with PRECONDITION_FAILED unless this is the
+  ///     current version
   public record ChangeScanPolicy(
       @Nullable Long ifVersion,
       @Nullable String defaultScanMode,
@@ -130,7 +134,7 @@ public final class PolicyContract {
       @Nullable Boolean skipSystemObjects,
       @Nullable List<String> priorityBuckets) {}
 
-  /// Null fields stay as they are.
+  /// Updates the heal policy, with the same semantics as [ChangeScanPolicy].
   public record ChangeHealPolicy(
       @Nullable Long ifVersion,
       @Nullable Integer maxConcurrentHeals,
@@ -139,7 +143,7 @@ public final class PolicyContract {
       @Nullable Boolean healVerificationRequired,
       @Nullable Map<String, Priority> priorityMapping,
       @Nullable Long rebuildAfterMillis) {
-    /// A change that says nothing of what is away.
+    /// Creates a change that keeps the rebuild delay.
     public ChangeHealPolicy(
         @Nullable Long ifVersion,
         @Nullable Integer maxConcurrentHeals,
@@ -158,8 +162,8 @@ public final class PolicyContract {
     }
   }
 
-  /// Null fields stay as they are. On a running system the given fields are applied and the first
-  /// `startedAt` stays.
+  /// Starts scanning and healing. Null fields keep their value. If the system is already running,
+  /// the fields are applied and `startedAt` is unchanged.
   public record StartSystem(
       @Nullable Integer eventBufferSize,
       @Nullable Integer maxConcurrentOperations,

@@ -9,15 +9,20 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Looking at everything, without end: what a scan can be asked, and what it says.
+/// Event-bus API of the scan service, which verifies stored shards against the catalog.
+///
+/// Calls that take a scan id fail with NOT_FOUND if it is unknown. Pause, resume and cancel are
+/// idempotent, and fail with CONFLICT if the scan has already ended in a different state.
 public final class ScanContract {
-  /// One per damaged segment and scan.
+  /// Published for each issue that a scan finds.
   public static final Topic<IssueFound> ISSUE_FOUND =
       new Topic<>("scan.event.issue-found.v1", IssueFound.class);
 
   public static final Topic<ScanEnded> SCAN_ENDED =
       new Topic<>("scan.event.scan-ended.v1", ScanEnded.class);
 
+  /// Creates a scan; not idempotent. Fails with INVALID_REQUEST for a bad strategy, mode or limit,
+  /// and with NOT_FOUND for an unknown bucket.
   public static final RpcMethod<StartScan, ScanStarted> START_SCAN =
       new RpcMethod<>("scan.call.start-scan.v1", StartScan.class, ScanStarted.class);
   public static final RpcMethod<ScanId, ScanStatus> GET_SCAN =
@@ -37,13 +42,12 @@ public final class ScanContract {
 
   public record ScanEnded(String scanId, String status, Progress progress) {}
 
-  /// A scan somebody wants.
+  /// Parameters of an on-demand scan.
   ///
-  /// @param strategy Full (Incremental, Smart and Targeted are refused with a clear message until
-  ///   they exist)
-  /// @param mode Quick, Normal or Deep; null: the policy's default
-  /// @param buckets empty: all
-  /// @param maxObjects null: no limit
+  /// @param strategy Full; Incremental, Smart and Targeted are not implemented and are rejected
+  /// @param mode Quick, Normal or Deep, or null for the policy's default
+  /// @param buckets the buckets to scan, or empty for all
+  /// @param maxObjects the maximum number of objects to scan, or null for no limit
   public record StartScan(
       String strategy,
       @Nullable String mode,
@@ -61,10 +65,9 @@ public final class ScanContract {
 
   public record ScanId(String scanId) {}
 
-  /// How a scan stands.
+  /// State and progress of a scan.
   ///
-  /// @param unreachableOrigins origins with shards in scope that could not be judged so far;
-  ///   nothing is known of those shards
+  /// @param unreachableOrigins origins that hold shards the scan could not verify
   public record ScanStatus(
       String scanId,
       String strategy,
@@ -80,20 +83,22 @@ public final class ScanContract {
       unreachableOrigins = unreachableOrigins == null ? null : List.copyOf(unreachableOrigins);
     }
 
-    /// Whether it came to its end and judged every shard in scope. Only of a complete scan does
-    /// silence mean that nothing is wrong.
+    /// Returns whether the scan finished and verified every shard in scope. Only then does a result
+    /// without issues mean that the data is intact.
     public boolean complete() {
       return status.equals("Completed") && progress.unreachableShards() == 0;
     }
   }
 
-  /// How far a scan is.
+  /// Progress counters of a scan.
   ///
-  /// @param objectsScanned object versions looked at so far
-  /// @param bytesScanned bytes of them verified so far, logical
+  /// @param objectsScanned object versions checked so far
+  /// @param bytesScanned logical size of the data checked so far
   /// @param physicalBytes bytes read from origins
-  /// @param completionPercentage 0 to 100, 100 only when completed
-  /// @param remainingMillis null while unknown
+  /// @param completionPercentage 0 to 100; 100 only when completed
+  /// @param scanRateOps objects per second
+  /// @param scanRateBps logical bytes per second
+  /// @param remainingMillis estimated time left, or null if unknown
   public record Progress(
       long objectsScanned,
       long objectsTotal,

@@ -10,13 +10,17 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Federated buckets: one tree over folders of several origins, whose files are shown as they lie
-/// there. Each is a bucket to S3 clients, and shares its names with all other buckets.
+/// Bus API for defining and reading federated buckets (trees).
+///
+/// A tree merges directories on several origins into one namespace and serves their plain files in
+/// place. S3 clients see it as a bucket; trees and regular buckets share one set of names. Requests
+/// for an unknown tree fail with NOT_FOUND (`what=bucket`).
 public final class TreeContract {
   public static final Topic<TreeChanged> TREE_CHANGED =
       new Topic<>("tree.event.tree-changed.v1", TreeChanged.class);
 
-  /// Creates a tree, or replaces what was said of one. VALIDATION_ERROR names what is wrong.
+  /// Creates a tree or replaces its definition. Fails with VALIDATION_ERROR, with one detail per
+  /// invalid field, or with CONFLICT if this tree and another would modify the same directory.
   public static final RpcMethod<PutTree, Tree> PUT_TREE =
       new RpcMethod<>("tree.call.put-tree.v1", PutTree.class, Tree.class);
 
@@ -25,40 +29,43 @@ public final class TreeContract {
   public static final RpcMethod<ListTrees, Trees> LIST_TREES =
       new RpcMethod<>("tree.call.list-trees.v1", ListTrees.class, Trees.class);
 
-  /// Forgets a tree; no file is touched.
+  /// Deletes a tree's definition. Its files are not touched.
   public static final RpcMethod<DeleteTree, EmptyResponse> DELETE_TREE =
       new RpcMethod<>("tree.call.delete-tree.v1", DeleteTree.class, EmptyResponse.class);
 
-  /// UNAVAILABLE if no origin of it answers and nothing is remembered of it.
+  /// Lists one page of keys. Fails with UNAVAILABLE if no origin responds and no metadata is
+  /// cached.
   public static final RpcMethod<ListEntries, EntryPage> LIST_ENTRIES =
       new RpcMethod<>("tree.call.list-entries.v1", ListEntries.class, EntryPage.class);
 
-  /// NOT_FOUND (`what=key`) only if every origin of the tree said so; UNAVAILABLE, with the reason
-  /// of each that did not answer, if nobody can know and the key is not remembered.
+  /// Looks up a key. Fails with NOT_FOUND (`what=key`) only if the key is known to be absent from
+  /// every origin. Fails with UNAVAILABLE, with a reason per unreachable origin, if its existence
+  /// cannot be determined and it is not cached.
   public static final RpcMethod<FindEntry, FoundEntry> FIND_ENTRY =
       new RpcMethod<>("tree.call.find-entry.v1", FindEntry.class, FoundEntry.class);
 
-  /// Answers once the first bytes are here; they follow on the ticket's stream.
+  /// Streams a file to the request's ticket and responds when the first bytes are available. Fails
+  /// like [#FIND_ENTRY], or with CORRUPT if every replica is corrupt.
   public static final RpcMethod<ReadEntry, OpenedEntry> READ_ENTRY =
       new RpcMethod<>("tree.call.read-entry.v1", ReadEntry.class, OpenedEntry.class, 90_000);
 
   public record TreeChanged(String name) {}
 
-  /// A folder of an origin that a tree is mounted over.
+  /// A directory on an origin that contributes files to a tree.
   ///
   /// @param path relative to the origin's root; `""` is the root
-  /// @param priority lower is preferred
+  /// @param priority lower values are preferred
   public record Source(String originId, String path, int priority) {}
 
-  /// A federated bucket.
+  /// The definition of a federated bucket.
   ///
-  /// @param conflicts what is shown of a key whose copies differ: `priority` (that of the preferred
-  ///   source), `newest`, or `keep_both` (that of the preferred source, and each other one under
-  ///   `<key> (from <origin>)`)
-  /// @param version counts its changes
-  /// @param writes files can be written into it and taken away
-  /// @param replicationFactor of how many copies of a file are waited for when it is written
-  /// @param care null: as is usual
+  /// @param conflicts which replica is served when replicas differ: `priority` (the preferred
+  ///     source), `newest`, or `keep_both` (the preferred source, plus the others as `<key> (from
+  ///     <origin>)`)
+  /// @param version incremented on every change of the definition
+  /// @param writes whether clients may write and delete files
+  /// @param replicationFactor replicas that must be durable before a write is acknowledged
+  /// @param maintenance null for the default policy
   public record Tree(
       String name,
       List<Source> sources,
@@ -72,7 +79,7 @@ public final class TreeContract {
       sources = List.copyOf(sources);
     }
 
-    /// One of which nothing is said of care.
+    /// Uses the default maintenance policy.
     public Tree(
         String name,
         List<Source> sources,
@@ -84,23 +91,23 @@ public final class TreeContract {
       this(name, sources, conflicts, created, version, writes, replicationFactor, null);
     }
 
-    /// One that is only read, and of which nothing is said of care.
+    /// Describes a read-only tree with the default maintenance policy.
     public Tree(
         String name, List<Source> sources, String conflicts, Instant created, long version) {
       this(name, sources, conflicts, created, version, false, Math.min(2, sources.size()), null);
     }
 
-    /// What is done for its copies.
     public Care cared() {
       return care == null ? Care.usual(writes) : care;
     }
   }
 
-  /// A tree to be.
+  /// Request to create or replace a tree. See [Tree] for the other fields.
   ///
-  /// @param ifVersion the version the caller saw; null: any, and none at all
-  /// @param replicationFactor 1 to the number of sources; null: 2, or 1 if there is one source
-  /// @param care null: as is usual
+  /// @param ifVersion the expected current version, or null for an unconditional write
+  /// @param replicationFactor from 1 to the number of origins; null means 2, or 1 for a single
+  ///     origin
+  /// @param maintenance null for the default policy
   public record PutTree(
       String name,
       List<Source> sources,
@@ -113,7 +120,7 @@ public final class TreeContract {
       sources = List.copyOf(sources);
     }
 
-    /// One of which nothing is said of care.
+    /// Uses the default maintenance policy.
     public PutTree(
         String name,
         List<Source> sources,
@@ -124,7 +131,7 @@ public final class TreeContract {
       this(name, sources, conflicts, ifVersion, writes, replicationFactor, null);
     }
 
-    /// One that is only read, and of which nothing is said of care.
+    /// Describes a read-only tree with the default maintenance policy.
     public PutTree(String name, List<Source> sources, String conflicts, @Nullable Long ifVersion) {
       this(name, sources, conflicts, ifVersion, false, null, null);
     }
@@ -142,19 +149,19 @@ public final class TreeContract {
 
   public record DeleteTree(String name) {}
 
-  /// Asks for the keys after `after`, in the order of their UTF-8 bytes.
+  /// Request for the keys after `after`, in UTF-8 byte order.
   ///
-  /// @param delimiter keys that have it after the prefix are told once, up to it
-  /// @param max 0 to 1000
+  /// @param delimiter keys containing it after the prefix are grouped into common prefixes
+  /// @param max the page size, 0 to 1000
   public record ListEntries(
       String bucket, String prefix, @Nullable String delimiter, @Nullable String after, int max) {}
 
-  /// One page of a tree.
+  /// One page of a tree listing.
   ///
-  /// @param next what to pass as `after` for the next page; null if this was the last
-  /// @param complete every origin of the tree was asked and answered
-  /// @param silent those that did not
-  /// @param asOf nobody can tell how it is now: this is what was seen then or later. Null: it is so
+  /// @param next the `after` value for the next page, or null on the last page
+  /// @param complete whether every origin responded
+  /// @param asOf for a page served from the cache, when its oldest entry was observed; otherwise
+  ///     null
   public record EntryPage(
       List<Entry> entries,
       List<String> commonPrefixes,
@@ -168,7 +175,6 @@ public final class TreeContract {
       silent = List.copyOf(silent);
     }
 
-    /// As it is now.
     public EntryPage(
         List<Entry> entries,
         List<String> commonPrefixes,
@@ -179,16 +185,15 @@ public final class TreeContract {
     }
   }
 
-  /// An origin of which nothing is known now.
+  /// An origin that could not serve a request.
   public record Silent(String originId, String reason) {}
 
-  /// A key of a tree, with every copy that was found.
+  /// A key and all replicas found for it.
   ///
-  /// @param stamp of the copy that stands for all
-  /// @param etag without quotes; changes with the content, and once when the content's hash becomes
-  ///   known
-  /// @param originId where that copy lies
-  /// @param conflictOf the key under which the preferred copy is shown; null: this is it
+  /// @param stamp the fingerprint of the primary replica, which defines the key's content
+  /// @param etag unquoted; changes with the content, and once more when the content is first hashed
+  /// @param originId the origin of the primary replica
+  /// @param conflictOf the original key if this entry is a conflict alias, otherwise null
   public record Entry(
       String key,
       FileStamp stamp,
@@ -201,13 +206,13 @@ public final class TreeContract {
     }
   }
 
-  /// One copy of a key.
+  /// One replica of a key.
   ///
-  /// @param relation to the copy that stands for all: `chosen` (it is that), `same` (by hash),
-  ///   `unverified` (the same size, but not every hash is known yet), `differs`, or `rotten` (its
-  ///   bytes changed while size and time did not; never read)
-  /// @param sha256 hex; null: not known
-  /// @param verified when the bytes were last read and hashed
+  /// @param relation how it compares to the primary replica: `chosen` (it is the primary), `same`
+  ///     (equal hashes), `unverified` (equal sizes, but a hash is missing), `differs`, or
+  ///     [#CORRUPT] (the content changed while size and modification time did not; never served)
+  /// @param sha256 hexadecimal, or null if unknown
+  /// @param verified when the content was last hashed
   public record Copy(
       String originId,
       String path,
@@ -224,23 +229,24 @@ public final class TreeContract {
 
   public record FindEntry(String bucket, String key) {}
 
-  /// A key, and whether everybody told of it.
+  /// The result of a key lookup.
   ///
-  /// @param asOf nobody can tell how it is now: it was seen so then. Null: it is so
+  /// @param complete whether every origin responded
+  /// @param asOf for a result served from the cache, when it was observed; otherwise null
   public record FoundEntry(
       Entry entry, boolean complete, List<Silent> silent, @Nullable Instant asOf) {
     public FoundEntry {
       silent = List.copyOf(silent);
     }
 
-    /// As it is now.
     public FoundEntry(Entry entry, boolean complete, List<Silent> silent) {
       this(entry, complete, silent, null);
     }
   }
 
-  /// A range is `first`..`last` (last null: to the end), or the last `suffixBytes`; all null: the
-  /// whole file. A range that misses the file fails with INVALID_RANGE and `size` in the details.
+  /// Request to read bytes `first` to `last` inclusive (to the end if `last` is null), or the final
+  /// `suffixBytes`. If all three are null, the whole file is read. An unsatisfiable range fails
+  /// with INVALID_RANGE and a `size` detail.
   public record ReadEntry(
       String bucket,
       String key,
@@ -249,11 +255,10 @@ public final class TreeContract {
       @Nullable Long suffixBytes,
       StreamTicket into) {}
 
-  /// What is being read.
+  /// Describes a read that has started.
   ///
-  /// @param servedFrom the origin that the first bytes came from, or [#CACHE]
-  /// @param asOf when the copy was made that stands in for files which cannot be read; null: these
-  ///   are read
+  /// @param servedFrom the origin that supplied the first bytes, or [#CACHE]
+  /// @param asOf for content served from the offline cache, when it was cached; otherwise null
   public record OpenedEntry(
       Entry entry,
       long offset,
@@ -268,7 +273,6 @@ public final class TreeContract {
       silent = List.copyOf(silent);
     }
 
-    /// As it lies there now.
     public OpenedEntry(
         Entry entry,
         long offset,

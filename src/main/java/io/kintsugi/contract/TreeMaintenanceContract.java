@@ -9,8 +9,8 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What is done so that the copies in federated buckets stay what they are: they are read now and
-/// then, what rotted is told and mended, and copies are kept equal, as far as each tree says.
+/// Bus API for background maintenance of federated buckets: periodic verification, healing of
+/// corrupt replicas and mirroring, as enabled by each tree's [MaintenancePolicy].
 public final class TreeMaintenanceContract {
   public static final Topic<RotFound> ROT_FOUND =
       new Topic<>("tree.event.rot-found.v1", RotFound.class);
@@ -19,8 +19,8 @@ public final class TreeMaintenanceContract {
   public static final Topic<Verification> TREE_VERIFIED =
       new Topic<>("tree.event.tree-verified.v1", Verification.class);
 
-  /// Begins to read all files of a tree now, and to make its copies equal where it says so; what is
-  /// under way already goes on.
+  /// Starts verifying a tree now, and starts a mirror pass if its policy enables mirroring. A
+  /// running verification continues. Responds without waiting for completion.
   public static final RpcMethod<VerifyTree, TreeCare> VERIFY_TREE =
       new RpcMethod<>("tree.call.verify-tree.v1", VerifyTree.class, TreeCare.class);
 
@@ -29,12 +29,12 @@ public final class TreeMaintenanceContract {
   public static final RpcMethod<SubsystemStatus.Ask, SubsystemStatus> STATUS =
       new RpcMethod<>("tree.call.status.v1", SubsystemStatus.Ask.class, SubsystemStatus.class);
 
-  /// What a tree wants done.
+  /// The background maintenance settings of a tree.
   ///
-  /// @param mirror `off` (rot is told), `heal` (and mended from another copy), or `equal` (and
-  ///   copies that lack or differ are made equal to the one that is shown)
-  /// @param verifyEveryMillis between the ends of two readings of all files; [#NEVER]
-  /// @param bytesPerSecond at which each origin is read, and copies are brought; 0: no bound
+  /// @param mirror `off` (only report corruption), `heal` (also repair it from another replica), or
+  ///     `equal` (also synchronize missing and differing replicas with the primary)
+  /// @param verifyEveryMillis time from the end of one verification to the next, or [#NEVER]
+  /// @param bytesPerSecond per-origin rate limit for reading and copying; 0 means unlimited
   public record Care(String mirror, long verifyEveryMillis, long bytesPerSecond) {
     public static final String OFF = "off";
     public static final String HEAL = "heal";
@@ -44,8 +44,8 @@ public final class TreeMaintenanceContract {
     private static final long USUAL_MILLIS = 30L * 86_400_000;
     private static final long USUAL_BYTES = 50_000_000;
 
-    /// Of trees that say nothing of it: 30 days, 50 MB a second, and rot is mended where files may
-    /// be written.
+    /// Returns the default policy: verify every 30 days at 50 MB/s, and heal if the tree is
+    /// writable.
     public static Care usual(boolean writes) {
       return new Care(writes ? HEAL : OFF, USUAL_MILLIS, USUAL_BYTES);
     }
@@ -55,16 +55,17 @@ public final class TreeMaintenanceContract {
     }
   }
 
-  /// Other bytes than a file should have were found, although its size and time are the same.
+  /// Event: a file's content changed although its size and modification time did not.
   public record RotFound(
       String originId, String path, String sha256, String rotSha256, Instant found) {}
 
-  /// A copy has the content of another now.
+  /// Event: a replica was written from another replica.
   ///
-  /// @param how `mended` (it was rotten), `copied` (there was none) or `updated` (it differed)
-  /// @param sentBytes written to its origin
-  /// @param movedBytes that went to or came from the two origins for it, also to read them
-  /// @param keptAs where its old bytes are kept on its origin; null: they are not
+  /// @param action [#HEALED] (it was corrupt), [#COPIED] (it was missing) or [#UPDATED] (it
+  ///     differed)
+  /// @param sentBytes bytes written to the target origin
+  /// @param movedBytes all bytes transferred to and from both origins
+  /// @param backupPath where the previous content is preserved on the origin, or null
   public record CopyMended(
       String bucket,
       String key,
@@ -85,12 +86,11 @@ public final class TreeMaintenanceContract {
 
   public record GetTreeCare(String bucket) {}
 
-  /// How far all that is.
+  /// The current maintenance state of a tree.
   ///
-  /// @param verification the one under way, or the last; null: there was none
-  /// @param due when the next one begins; null: only when asked for
-  /// @param damages copies that are rotten now
-  /// @param mirroring the latest pass of making copies equal in this life of the node; null: none
+  /// @param verification the running or most recent verification, or null
+  /// @param nextVerification null if none is scheduled
+  /// @param mirroring the latest mirror pass since the node started, or null
   public record TreeCare(
       @Nullable Verification verification,
       @Nullable Instant due,
@@ -101,9 +101,9 @@ public final class TreeMaintenanceContract {
     }
   }
 
-  /// A reading of all files of a tree.
+  /// One verification run, which reads and hashes every file of a tree.
   ///
-  /// @param ended null: it is under way
+  /// @param ended null while it is running
   public record Verification(
       String bucket, Instant started, @Nullable Instant ended, List<SourceVerified> sources) {
     public Verification {
@@ -111,16 +111,16 @@ public final class TreeMaintenanceContract {
     }
   }
 
-  /// How far one source of a tree is read.
+  /// The verification checkpoint of one source.
   ///
-  /// @param after the file, relative to the source's folder, that was dealt with last; `""`: none
-  /// @param files that were met
-  /// @param bytes of those
-  /// @param readBytes of those that were read for it: others had been read since it began
-  /// @param unread that could not be read, or changed while they were; folders too
-  /// @param rotten that were found so
-  /// @param error why it does not go on just now; null: it does
-  /// @param unreadPaths the first of those that could not be read; null: none is told
+  /// @param after the last file processed, relative to the source directory; `""` at the start
+  /// @param files files processed
+  /// @param bytes their total size
+  /// @param readBytes bytes read, which excludes files already hashed since the run started
+  /// @param unreadable files and directories that could not be read or changed while being read
+  /// @param corrupt corrupt files found
+  /// @param error why verification is stalled, or null
+  /// @param unreadPaths the first few unreadable paths, or null
   public record SourceVerified(
       String originId,
       String path,
@@ -137,7 +137,6 @@ public final class TreeMaintenanceContract {
       unreadPaths = unreadPaths == null ? null : List.copyOf(unreadPaths);
     }
 
-    /// One that could read all.
     public SourceVerified(
         String originId,
         String path,
@@ -157,13 +156,12 @@ public final class TreeMaintenanceContract {
     }
   }
 
-  /// A rotten copy.
+  /// A corrupt replica and the state of its repair.
   ///
-  /// @param stamp that it bears
-  /// @param sha256 hex, of the bytes that it should have
-  /// @param state in a word: `found`, `mending`, `waiting` (for an origin that is silent),
-  ///   `unmendable` (no other copy has the bytes), or `failed`
-  /// @param reason for a person; null: there is none yet
+  /// @param sha256 the expected hash, in hexadecimal
+  /// @param state [#FOUND], [#HEALING], [#WAITING] (for an origin or a pending write),
+  ///     [#UNRECOVERABLE] (no intact replica exists) or [#FAILED]
+  /// @param reason a human-readable explanation of the state, or null
   public record Damage(
       String originId,
       String path,
@@ -179,16 +177,16 @@ public final class TreeMaintenanceContract {
     public static final String FAILED = "failed";
   }
 
-  /// One pass through a tree that makes copies equal.
+  /// The progress of one mirror pass.
   ///
-  /// @param ended null: it is under way
-  /// @param keys that were looked at
-  /// @param brought copies that were made equal
-  /// @param sizeBytes of those
-  /// @param sentBytes written to their origins
-  /// @param movedBytes that went to or came from origins for them, also to read them
-  /// @param left copies that could not be made equal
-  /// @param reason of the last such one, or why the pass broke off; null: all is well
+  /// @param ended null while it is running
+  /// @param keys keys checked
+  /// @param synced replicas created or updated
+  /// @param sizeBytes their total size
+  /// @param sentBytes bytes written to target origins
+  /// @param movedBytes all bytes transferred to and from origins
+  /// @param failed replicas that could not be synchronized
+  /// @param reason the most recent error, or null
   public record Mirroring(
       Instant started,
       @Nullable Instant ended,

@@ -11,54 +11,56 @@ import io.kintsugi.core.stream.StreamOffer;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Files written into federated buckets, and taken away from them. A tree that does not take writes
-/// answers FORBIDDEN (`what=read-only`).
+/// Bus API for writing and deleting files in federated buckets. A read-only tree rejects changes
+/// with FORBIDDEN (`what=read-only`).
 public final class TreeWriteContract {
   public static final Topic<EntryChanged> ENTRY_CHANGED =
       new Topic<>("tree.event.entry-changed.v1", EntryChanged.class);
 
-  /// Ask with [io.kintsugi.core.bus.MessageBus#askWhile]. The asker ends the stream only if all
-  /// that was declared of it holds; nothing is published before. The answer comes when as many
-  /// copies stand as the tree wants. UNAVAILABLE (`what=origins`), with the reason of each origin,
-  /// if there cannot be so many: then the old content stands, or, where the text says so, the new
-  /// one.
+  /// Writes a file and responds once the tree's replication factor is met.
+  ///
+  /// The caller must keep the request alive while the body streams, and end the stream only after
+  /// validating its length and checksums; nothing is published before that. Fails with UNAVAILABLE
+  /// (`what=origins`, with a reason per origin) if too few replicas can be written. The previous
+  /// content then remains, unless the message says that the new content was published.
   public static final RpcMethod<PutEntry, StoredEntry> PUT_ENTRY =
       new RpcMethod<>("tree.call.put-entry.v1", PutEntry.class, StoredEntry.class, 180_000);
 
-  /// Takes keys away, each by itself.
+  /// Deletes keys. Each key succeeds or fails independently; deleting an absent key succeeds.
   public static final RpcMethod<DeleteEntries, DeletedEntries> DELETE_ENTRIES =
       new RpcMethod<>(
           "tree.call.delete-entries.v1", DeleteEntries.class, DeletedEntries.class, 600_000);
 
-  /// What was written or deleted and has not reached every origin.
+  /// Lists the writes and deletes that have not reached every origin yet.
   public static final RpcMethod<ListDeeds, Deeds> LIST_PENDING =
       new RpcMethod<>("tree.call.list-pending.v1", ListDeeds.class, Deeds.class);
 
-  /// A key that is not as it was.
+  /// Event: a key changed.
   ///
-  /// @param change `written`, `deleted`, or `settled`: the last origin has it now
+  /// @param change `written`, `deleted`, or [#REPLICATED] when the change has reached the last
+  ///     origin
   public record EntryChanged(String bucket, String key, String change) {
     public static final String SETTLED = "settled";
   }
 
-  /// A file to be.
+  /// Request to write a file.
   ///
-  /// @param sizeBytes exactly as many bytes must come
+  /// @param sizeBytes the exact length of the body
   public record PutEntry(
       String bucket, String key, long sizeBytes, WritePrecondition condition, StreamOffer body) {}
 
-  /// A file that stands.
+  /// The result of a successful write.
   ///
-  /// @param copies how many origins have it
-  /// @param created there was none before, as far as anybody could tell
-  /// @param pending origins that do not have it yet, and why
+  /// @param copies the number of origins that store the file
+  /// @param created whether no previous file was found
+  /// @param pending the origins that do not store it yet
   public record StoredEntry(Entry entry, int copies, boolean created, List<Silent> pending) {
     public StoredEntry {
       pending = List.copyOf(pending);
     }
   }
 
-  /// At most 1000 keys.
+  /// Request to delete up to 1000 keys.
   public record DeleteEntries(String bucket, List<DeleteEntry> entries) {
     public DeleteEntries {
       entries = List.copyOf(entries);
@@ -73,12 +75,10 @@ public final class TreeWriteContract {
     }
   }
 
-  /// What became of one key, in the order asked.
+  /// The outcome of deleting one key. Outcomes are returned in request order.
   ///
-  /// @param existed a file was taken away
-  /// @param failedCode null: the key is gone
-  /// @param failedText for a person
-  /// @param failedWhat as in the details of a failure
+  /// @param errorCode the failure code, or null on success
+  /// @param errorReason the failure's `what` detail
   public record DeletedEntry(
       String key,
       boolean existed,

@@ -1,32 +1,31 @@
 package io.kintsugi.core;
 
-/// Why something could not be done, in words that stay the same for ever. The number is the HTTP
-/// status that a REST edge answers with.
+/// Stable error codes shared by all features, each with the HTTP status that the REST API returns.
 public enum FailureCode {
-  /// Unreadable input, or one bad field.
+  /// The input is malformed or has one invalid field.
   INVALID_REQUEST(400),
-  /// Several bad fields, or bad query parameters; `fields` in the details names them.
+  /// Several fields or query parameters are invalid. The `fields` detail lists them.
   VALIDATION_ERROR(400),
   AUTH_ERROR(401),
   FORBIDDEN(403),
-  /// The thing does not exist. The detail `what` says which: bucket, key, upload, part, origin, ...
+  /// A bucket, key, upload, origin or other resource does not exist.
   NOT_FOUND(404),
   CONFLICT(409),
-  /// A condition of the caller (If-Match and its kin) does not hold.
+  /// A precondition such as `If-Match` is not met.
   PRECONDITION_FAILED(412),
   INVALID_RANGE(416),
   QUEUE_FULL(429),
   RATE_LIMIT_EXCEEDED(429),
-  /// Verified and found damaged beyond repair; never served.
+  /// The data failed verification and cannot be reconstructed. Corrupt data is never served.
   CORRUPT(500),
   INTERNAL_ERROR(500),
-  /// Cannot be done now: nobody answers, too few origins, too much load. Try again.
+  /// A temporary failure, such as a missing handler, too few origins or overload. Retryable.
   UNAVAILABLE(503),
-  /// No answer in time. The outcome is unknown: ask again with the same id.
+  /// No response arrived in time. The outcome is unknown, so retry with the same id.
   TIMEOUT(503),
-  /// The caller went away or called it off.
+  /// The caller disconnected or cancelled the operation.
   CANCELLED(499),
-  /// No space where the bytes should go.
+  /// The target storage has no free capacity.
   STORAGE_ERROR(507);
 
   private final int status;

@@ -10,8 +10,8 @@ import io.vertx.core.json.jackson.VertxModule;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/// Records to JSON and back, as they cross the bus: fields a reader does not know are ignored,
-/// absent numbers are refused rather than read as zero.
+/// Converts records to and from JSON. Unknown fields are ignored. A missing primitive field is an
+/// error instead of defaulting to zero.
 public final class JsonCodec {
   private static final ObjectMapper MAPPER =
       JsonMapper.builder()
@@ -27,7 +27,7 @@ public final class JsonCodec {
     try {
       return MAPPER.writeValueAsBytes(value);
     } catch (JsonProcessingException e) {
-      throw new IllegalArgumentException("cannot be written as JSON: " + value.getClass(), e);
+      throw new IllegalArgumentException("Cannot encode " + value.getClass() + " as JSON", e);
     }
   }
 
@@ -35,7 +35,7 @@ public final class JsonCodec {
     try {
       return MAPPER.writeValueAsString(value);
     } catch (JsonProcessingException e) {
-      throw new IllegalArgumentException("cannot be written as JSON: " + value.getClass(), e);
+      throw new IllegalArgumentException("Cannot encode " + value.getClass() + " as JSON", e);
     }
   }
 
@@ -57,17 +57,17 @@ public final class JsonCodec {
 
   private static <T> T something(@Nullable T value, Class<T> type) {
     if (value == null) {
-      throw new IllegalArgumentException("not a " + type.getSimpleName() + ": null");
+      throw new IllegalArgumentException("Cannot decode " + type.getSimpleName() + ": the JSON value is null");
     }
     return value;
   }
 
   private static IllegalArgumentException unreadable(IOException cause, Class<?> type) {
     return new IllegalArgumentException(
-        "not a " + type.getSimpleName() + ": " + cause.getMessage(), cause);
+        "Cannot decode " + type.getSimpleName() + ": " + cause.getMessage(), cause);
   }
 
-  /// A record as a tree, for edges that rename or leave out fields.
+  /// Converts a record to a JSON tree, for gateways that rename or omit fields.
   public static JsonNode tree(Record value) {
     return MAPPER.valueToTree(value);
   }

@@ -3,9 +3,9 @@ package io.kintsugi.core;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// The answer to a question that could not be answered: a stable code, a sentence for a person, and
-/// details for a program. It crosses the bus whole; it carries no stack trace, because the place
-/// where it was made says nothing to the one who reads it.
+/// An expected failure with a stable [FailureCode], a human-readable message and machine-readable
+/// details. All three are sent across the bus. No stack trace is captured, because it would only
+/// show an event loop callback.
 public final class KintsugiException extends RuntimeException {
   private final FailureCode code;
   private final transient Map<String, String> details;
@@ -20,20 +20,20 @@ public final class KintsugiException extends RuntimeException {
     return new KintsugiException(code, message, Map.of());
   }
 
-  /// A failure with one detail, such as `what=bucket`.
+  /// Creates a failure with one detail.
   public static KintsugiException of(FailureCode code, String message, String name, String value) {
     return new KintsugiException(code, message, Map.of(name, value));
   }
 
-  /// The failure inside any throwable; whatever has no code of its own is an internal error whose
-  /// text stays in the log.
+  /// Returns the first `KintsugiException` in the cause chain, or else an `INTERNAL_ERROR` that
+  /// does not expose the original message.
   public static KintsugiException from(Throwable cause) {
     for (Throwable t = cause; t != null; t = t.getCause()) {
       if (t instanceof KintsugiException failure) {
         return failure;
       }
     }
-    return of(FailureCode.INTERNAL_ERROR, "internal error: " + cause.getClass().getSimpleName());
+    return of(FailureCode.INTERNAL_ERROR, "Internal error: " + cause.getClass().getSimpleName());
   }
 
   public FailureCode code() {

@@ -1,4 +1,5 @@
 package io.kintsugi.core;
 
-/// Marks a type whose answers depend on its arguments alone: no Vert.x, no files, no clock.
+/// Marks a type whose results depend only on its inputs. It must not use Vert.x, files or the
+/// clock.
 public @interface Pure {}

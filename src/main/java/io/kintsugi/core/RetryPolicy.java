@@ -6,24 +6,22 @@ import java.time.Duration;
 import java.util.List;
 import java.util.function.Supplier;
 
-/// Trying again what failed: after exactly these pauses, so that what clients wait for can be told.
-/// Whoever uses it owns the retries of that operation: none above and none below does the same.
+/// Retries transient failures on a fixed schedule, which keeps client latency predictable. Only one
+/// layer may retry a given operation, so that retries do not multiply.
 public final class RetryPolicy {
-  /// One try and three retries.
+  /// The delays before the first, second and third retry.
   public static final List<Duration> DELAYS =
       List.of(Duration.ofMillis(100), Duration.ofMillis(500), Duration.ofMillis(2_000));
 
   private RetryPolicy() {}
 
-  /// Whether the same question may be answered a moment later: nobody answered, or not in time.
-  /// What does not exist, is refused, damaged or full stays so.
+  /// Returns whether the failure is transient. Missing, rejected or corrupt data and full disks are
+  /// not.
   public static boolean isWorthwhile(KintsugiException failure) {
     return failure.is(FailureCode.UNAVAILABLE) || failure.is(FailureCode.TIMEOUT);
   }
 
-  /// Does it, and again while that may help.
-  ///
-  /// @param delays one for each retry
+  /// Runs the operation and retries it once per entry of `delays` while it fails transiently.
   public static <T> Future<T> run(
       RuntimeEnvironment env, List<Duration> delays, Supplier<Future<T>> work) {
     return attempt(work)

@@ -9,9 +9,8 @@ import java.util.concurrent.Callable;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/// Everything a feature may touch that is not its own: the bus, byte streams, the clock, timers,
-/// chance, and spare cores. Production has one World per verticle instance; a simulation has one
-/// for the whole house.
+/// Gives a feature access to the bus, byte streams, clocks, timers, randomness and the compute
+/// pool. Production code has one instance per verticle instance; tests substitute simulated time.
 public interface RuntimeEnvironment {
   MessageBus bus();
 
@@ -19,7 +18,7 @@ public interface RuntimeEnvironment {
 
   InstantSource clock();
 
-  /// A clock for durations only; it never steps back.
+  /// Returns monotonic time in nanoseconds, for measuring durations.
   long nanos();
 
   RandomGenerator random();
@@ -27,23 +26,22 @@ public interface RuntimeEnvironment {
   /// The name of this node, such as `node-1`.
   String node();
 
-  /// Names this life of the process, and is drawn anew for each; null where lives are not told
-  /// apart.
+  /// Returns a random id that changes with every process start, or null if none is configured.
   @Nullable String processId();
 
-  /// Runs once, on this verticle's context.
+  /// Runs the task once on this verticle's context.
   Timer after(Duration delay, Runnable task);
 
-  /// Runs again and again, on this verticle's context, until cancelled.
+  /// Runs the task periodically on this verticle's context until it is cancelled.
   Timer every(Duration period, Runnable task);
 
-  /// Runs work that holds a core for longer than about 100 microseconds (hashing, coding) off the
-  /// event loop; the result comes back on this verticle's context. Must not block on I/O.
+  /// Runs CPU-bound work of more than about 100 microseconds (hashing, erasure coding) off the
+  /// event loop and completes on this verticle's context. The work must not block on I/O.
   <T> Future<T> compute(Callable<T> work);
 
-  /// A timer that can be called off.
+  /// A handle to a scheduled task.
   interface Timer {
-    /// True if the task will not run (again) and had not yet run.
+    /// Cancels the task and returns whether it was still scheduled.
     boolean cancel();
   }
 }

@@ -5,8 +5,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.annotation.JsonValue;
 import java.security.MessageDigest;
 
-/// A password or a key. Only who asks for it by name sees it: neither its text, nor its JSON, nor
-/// its hash code, nor the time that a comparison takes tell anything of it.
+/// A password or key that only [#reveal] exposes. Its string and JSON forms are redacted, its hash
+/// code is constant, and comparison takes constant time.
 public final class Secret {
   private static final String HIDDEN = "***";
 

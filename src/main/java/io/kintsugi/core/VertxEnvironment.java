@@ -17,8 +17,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/// The production [RuntimeEnvironment] of one verticle instance; made in its `start`, on its
-/// context.
+/// The production [RuntimeEnvironment]. Each verticle instance creates its own in `start`.
 public final class VertxEnvironment implements RuntimeEnvironment {
   private record Result<T>(T value) {}
 
@@ -44,9 +43,9 @@ public final class VertxEnvironment implements RuntimeEnvironment {
             "compute", Runtime.getRuntime().availableProcessors(), 1, TimeUnit.HOURS);
   }
 
-  /// The world of the verticle whose context this is called on.
+  /// Creates the environment of the calling verticle.
   ///
-  /// @param config of the verticle; `node` in it names the node, `life` this life of its process
+  /// @param config the verticle's configuration, which holds the node name and the process id
   public static VertxEnvironment of(Vertx vertx, JsonObject config) {
     return new VertxEnvironment(
         vertx, config.getString("node", "node-1"), config.getString("life"));

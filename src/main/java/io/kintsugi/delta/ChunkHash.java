@@ -3,7 +3,7 @@ package io.kintsugi.delta;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 
-/// The hash that tells chunks apart.
+/// Creates the SHA-256 digest that identifies chunks.
 final class ChunkHash {
   private ChunkHash() {}
 
@@ -11,7 +11,7 @@ final class ChunkHash {
     try {
       return MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("every JDK has SHA-256", e);
+      throw new IllegalStateException("SHA-256 is not available in this JDK", e);
     }
   }
 }

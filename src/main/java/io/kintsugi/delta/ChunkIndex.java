@@ -3,8 +3,7 @@ package io.kintsugi.delta;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 
-/// A file as the list of its chunks: what each is as long as, and its SHA-256. Whoever has the
-/// chunks and the recipe has the file.
+/// Describes a file as a sequence of content-defined chunks, each with its length and SHA-256.
 public final class ChunkIndex {
   public static final int HASH_BYTES = 32;
 
@@ -13,11 +12,11 @@ public final class ChunkIndex {
   private final byte[] hashes;
   private final long[] ends;
 
-  /// @param hashes of all chunks, one behind the other
+  /// @param hashes the concatenated hashes of all chunks
   ChunkIndex(ChunkSizes sizes, int[] lengths, byte[] hashes) {
     if (hashes.length != lengths.length * HASH_BYTES) {
       throw new IllegalArgumentException(
-          lengths.length + " chunks cannot have " + hashes.length + " bytes of hashes");
+          "Chunk count " + lengths.length + " does not match " + hashes.length + " hash bytes");
     }
     this.sizes = sizes;
     this.lengths = lengths;
@@ -30,14 +29,13 @@ public final class ChunkIndex {
     }
   }
 
-  /// What identifies a chunk.
+  /// A chunk's SHA-256 as a map key.
   record Key(long a, long b, long c, long d) {}
 
   public ChunkSizes sizes() {
     return sizes;
   }
 
-  /// How many chunks there are.
   public int count() {
     return lengths.length;
   }
@@ -54,13 +52,12 @@ public final class ChunkIndex {
     return ends[chunk] - lengths[chunk];
   }
 
-  /// The chunk that holds a byte of the file.
+  /// Returns the number of the chunk that contains the given file position.
   public int chunkAt(long position) {
     int found = Arrays.binarySearch(ends, position + 1);
     return found >= 0 ? found : -found - 1;
   }
 
-  /// Whether a chunk has this SHA-256.
   public boolean hasHash(int chunk, byte[] hash) {
     int at = chunk * HASH_BYTES;
     return Arrays.equals(hashes, at, at + HASH_BYTES, hash, 0, hash.length);
@@ -75,7 +72,7 @@ public final class ChunkIndex {
     return ByteBuffer.wrap(hashes, chunk * HASH_BYTES, HASH_BYTES);
   }
 
-  /// Whether both are of the same bytes, cut alike.
+  /// Returns whether both indexes describe the same content with the same chunk sizes.
   public boolean isOfTheSameFile(ChunkIndex other) {
     return sizes.equals(other.sizes)
         && Arrays.equals(lengths, other.lengths)

@@ -4,7 +4,7 @@ import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.util.Arrays;
 
-/// Makes the recipe of a file whose bytes come one piece after another.
+/// Builds a [ChunkIndex] from the sequentially supplied content of a file.
 public final class ChunkIndexBuilder {
   private static final int COUNT_FIRST = 64;
 
@@ -21,7 +21,7 @@ public final class ChunkIndexBuilder {
     cutter = new FastCdcChunker(sizes);
   }
 
-  /// Takes all that remains in the buffer.
+  /// Consumes the buffer's remaining bytes.
   public void take(ByteBuffer bytes) {
     while (bytes.hasRemaining()) {
       int from = bytes.position();
@@ -46,7 +46,7 @@ public final class ChunkIndexBuilder {
     pendingBytes = 0;
   }
 
-  /// The file ends here.
+  /// Finishes the last chunk and returns the index.
   public ChunkIndex end() {
     if (pendingBytes > 0) {
       add();

@@ -8,27 +8,27 @@ import java.time.DateTimeException;
 import java.time.Instant;
 import java.util.Arrays;
 
-/// A recipe as it is kept and sent: whose it is, and of which state of the file.
+/// The stored and transmitted form of a [ChunkIndex], with the path and fingerprint of the file it
+/// describes.
 ///
-/// In bytes, big-endian: `KRCP`, version 1, length and UTF-8 of the path, size, seconds and
-/// nanoseconds of the time, length and UTF-8 of the tag (-1: none), the three sizes of chunks, the
-/// number of chunks, for each its length in seven bits a byte and its SHA-256, and at the end the
-/// SHA-256 of all before.
+/// Big-endian layout: `KRCP`, version 1, length-prefixed path, file size, modification time
+/// (seconds, nanoseconds), length-prefixed tag (-1 if absent), the three chunk sizes, chunk count,
+/// a varint length and SHA-256 per chunk, and a SHA-256 of all preceding bytes.
 public record ChunkIndexRecord(String path, FileFingerprint stamp, ChunkIndex recipe) {
   private static final int MAGIC = 0x4b52_4350;
   private static final byte VERSION = 1;
   private static final int HEAD_BYTES = 64;
   private static final int LENGTH_BYTES_MAX = 5;
 
-  /// What bytes turned out to be.
+  /// The result of decoding a record.
   public sealed interface Decoded {
     record Sound(ChunkIndexRecord value) implements Decoded {}
 
-    /// No recipe that this version can read.
+    /// The record is corrupt or has an unsupported version.
     record Unreadable(String why) implements Decoded {}
   }
 
-  /// No file of such a length has a longer record.
+  /// Returns an upper bound on the encoded length for a file of this size.
   public static long bytesMax(long sizeBytes) {
     var sizes = ChunkSizes.of(sizeBytes);
     long shortest = Math.max(64, sizes.minBytes() / 4);
@@ -78,27 +78,27 @@ public record ChunkIndexRecord(String path, FileFingerprint stamp, ChunkIndex re
   public static Decoded decode(byte[] bytes) {
     int end = bytes.length - ChunkIndex.HASH_BYTES;
     if (end < 0) {
-      return new Decoded.Unreadable("it ends too early");
+      return new Decoded.Unreadable("record is truncated");
     }
     var digest = ChunkHash.fresh();
     digest.update(bytes, 0, end);
     if (!Arrays.equals(digest.digest(), 0, ChunkIndex.HASH_BYTES, bytes, end, bytes.length)) {
-      return new Decoded.Unreadable("its sum is wrong");
+      return new Decoded.Unreadable("checksum mismatch");
     }
     try {
       return read(ByteBuffer.wrap(bytes, 0, end));
     } catch (BufferUnderflowException | IllegalArgumentException | DateTimeException e) {
-      return new Decoded.Unreadable("it contradicts itself: " + e.getMessage());
+      return new Decoded.Unreadable("malformed record: " + e.getMessage());
     }
   }
 
   private static Decoded read(ByteBuffer in) {
     if (in.getInt() != MAGIC) {
-      return new Decoded.Unreadable("it is no recipe");
+      return new Decoded.Unreadable("invalid magic number");
     }
     byte version = in.get();
     if (version != VERSION) {
-      return new Decoded.Unreadable("it is of version " + version);
+      return new Decoded.Unreadable("unsupported version " + version);
     }
     var path = text(in, in.getInt());
     long sizeBytes = in.getLong();
@@ -108,7 +108,7 @@ public record ChunkIndexRecord(String path, FileFingerprint stamp, ChunkIndex re
     var sizes = new ChunkSizes(in.getInt(), in.getInt(), in.getInt());
     var recipe = recipe(in, sizes, in.getInt());
     if (in.hasRemaining() || recipe.sizeBytes() != sizeBytes) {
-      return new Decoded.Unreadable("its chunks are not those of the file");
+      return new Decoded.Unreadable("chunk lengths do not match the file size");
     }
     return new Decoded.Sound(
         new ChunkIndexRecord(path, new FileFingerprint(sizeBytes, modified, tag), recipe));
@@ -122,7 +122,7 @@ public record ChunkIndexRecord(String path, FileFingerprint stamp, ChunkIndex re
 
   private static int bounded(ByteBuffer in, long bytes) {
     if (bytes < 0 || bytes > in.remaining()) {
-      throw new IllegalArgumentException("a length is wrong");
+      throw new IllegalArgumentException("length out of range");
     }
     return (int) bytes;
   }
@@ -134,7 +134,7 @@ public record ChunkIndexRecord(String path, FileFingerprint stamp, ChunkIndex re
     for (int i = 0; i < lengths.length; i++) {
       lengths[i] = length(in);
       if (lengths[i] < 1 || lengths[i] > sizes.maxBytes()) {
-        throw new IllegalArgumentException("a chunk has " + lengths[i] + " bytes");
+        throw new IllegalArgumentException("invalid chunk length " + lengths[i]);
       }
       in.get(hashes, i * ChunkIndex.HASH_BYTES, ChunkIndex.HASH_BYTES);
     }
@@ -150,6 +150,6 @@ public record ChunkIndexRecord(String path, FileFingerprint stamp, ChunkIndex re
         return value;
       }
     }
-    throw new IllegalArgumentException("a length does not end");
+    throw new IllegalArgumentException("unterminated varint");
   }
 }

@@ -6,23 +6,22 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.random.RandomGenerator;
 
-/// Which chunks of a file that was put together are read back before anybody believes it.
+/// Selects the chunks to read back when verifying a file assembled from a delta.
 public final class ChunkSampler {
-  /// A file that is no longer is read back whole.
+  /// Files up to this size are read back completely.
   public static final long WHOLE_BYTES = 1 << 20;
 
   private static final long LEAST_BYTES = 256 << 10;
   private static final long MOST_BYTES = 4 << 20;
 
-  /// Of the file.
   private static final int SHARE = 100;
 
   private ChunkSampler() {}
 
-  /// First those on both sides of each seam, for there a piece may have gone astray, and the ends
-  /// of the file; then any others, up to a hundredth of the file.
+  /// Samples about 1% of the file: the first and last chunk, the chunks on both sides of each piece
+  /// boundary, where assembly errors would show, and then random ones.
   ///
-  /// @return numbers of chunks, ascending
+  /// @return chunk numbers in ascending order
   public static List<Integer> of(ChunkIndex recipe, List<Piece> pieces, RandomGenerator random) {
     var chosen = new TreeSet<Integer>();
     if (recipe.sizeBytes() <= WHOLE_BYTES) {

@@ -1,19 +1,19 @@
 package io.kintsugi.delta;
 
-/// How long chunks are. Files that were cut by other sizes have no chunk in common.
+/// The FastCDC chunk size parameters. Indexes built with different parameters cannot be compared.
 ///
-/// @param normalBytes what most of them are about as long as
+/// @param normalBytes the typical chunk length
 public record ChunkSizes(int minBytes, int normalBytes, int maxBytes) {
   private static final int FIRST_NORMAL_BYTES = 64 << 10;
   private static final int LAST_NORMAL_BYTES = 64 << 20;
 
-  /// Between the shortest and the normal, and between that and the longest.
+  /// The ratio of normal to minimum size, and of maximum to normal size.
   private static final int SPREAD = 4;
 
-  /// So many chunks a file has, about, before they become longer.
+  /// The chunk size doubles when a file would have more chunks than this.
   private static final long COUNT_USUAL = 1 << 17;
 
-  /// Sizes that were right for a file stay right until it has grown or shrunk so much.
+  /// Existing parameters remain usable while within this factor of the ideal ones.
   private static final int TOLERANCE = 4;
 
   public ChunkSizes {
@@ -25,17 +25,16 @@ public record ChunkSizes(int minBytes, int normalBytes, int maxBytes) {
             && Integer.bitCount(normalBytes) == 1;
     if (!holds) {
       throw new IllegalArgumentException(
-          "no sizes of chunks: " + minBytes + ", " + normalBytes + ", " + maxBytes);
+          "Invalid chunk sizes: " + minBytes + ", " + normalBytes + ", " + maxBytes);
     }
   }
 
-  /// The usual spread around a length, which must be a power of two.
+  /// Returns the standard parameters for a normal size, which must be a power of two.
   public static ChunkSizes around(int normalBytes) {
     return new ChunkSizes(normalBytes / SPREAD, normalBytes, normalBytes * SPREAD);
   }
 
-  /// For a file of this length: the longer it is, the longer its chunks, so that its recipe stays
-  /// small.
+  /// Chooses larger chunks for larger files, so that the index stays small.
   public static ChunkSizes of(long sizeBytes) {
     int normal = FIRST_NORMAL_BYTES;
     while (normal < LAST_NORMAL_BYTES && sizeBytes / normal > COUNT_USUAL) {
@@ -44,13 +43,11 @@ public record ChunkSizes(int minBytes, int normalBytes, int maxBytes) {
     return around(normal);
   }
 
-  /// Whether a file of this length may as well be cut like that.
   public boolean suit(long sizeBytes) {
     int best = of(sizeBytes).normalBytes;
     return normalBytes <= best * (long) TOLERANCE && best <= normalBytes * (long) TOLERANCE;
   }
 
-  /// How many chunks a file of this length has at most.
   long countMax(long sizeBytes) {
     return sizeBytes / minBytes + 1;
   }

@@ -3,21 +3,21 @@ package io.kintsugi.delta;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 
-/// Holds bytes that come one piece after another to what a recipe says of them.
+/// Verifies sequentially supplied bytes against the hashes in a [ChunkIndex].
 public final class ChunkVerifier {
   private final ChunkIndex recipe;
   private final MessageDigest digest = ChunkHash.fresh();
   private int chunk;
   private int seenBytes;
 
-  /// @param chunk the one that the first byte begins
+  /// @param chunk the chunk at which the input starts
   public ChunkVerifier(ChunkIndex recipe, int chunk) {
     this.recipe = recipe;
     this.chunk = chunk;
   }
 
-  /// Takes all that remains in the buffer; false if a chunk that ended is not what it should be, or
-  /// there are more bytes than chunks.
+  /// Consumes the buffer's remaining bytes. Returns false if a completed chunk has the wrong hash
+  /// or the input extends past the last chunk.
   public boolean take(ByteBuffer bytes) {
     while (bytes.hasRemaining()) {
       if (chunk == recipe.count()) {
@@ -38,7 +38,7 @@ public final class ChunkVerifier {
     return true;
   }
 
-  /// The chunk that the next byte belongs to; only between chunks everything before was checked.
+  /// Returns the chunk that the next byte belongs to. Only earlier chunks have been verified.
   public int chunk() {
     return chunk;
   }

@@ -6,78 +6,77 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// How the copy of a file that lies at a place becomes what it should be.
+/// Describes how to turn an outdated copy of a file (the base) into the target content while
+/// transferring as little as possible.
 public sealed interface DeltaPlan {
-  /// It is that already.
+  /// The base already equals the target.
   record Same() implements DeltaPlan {}
 
-  /// The pieces of the new file in their order, without a gap.
+  /// The target is assembled from contiguous pieces, in order.
   ///
-  /// @param freshBytes that have to be brought
-  /// @param oldBytes that the place copies by itself
+  /// @param literalBytes bytes that must be transferred
+  /// @param reusedBytes bytes that the backend copies from the base
   record Pieced(List<Piece> pieces, long freshBytes, long oldBytes) implements DeltaPlan {
     public Pieced {
       pieces = List.copyOf(pieces);
     }
   }
 
-  /// All of it is brought.
+  /// The entire file is transferred.
   record Whole(Why why) implements DeltaPlan {}
 
-  /// Why nothing is made of the old copy.
+  /// Why the base is not reused.
   enum Why {
-    /// There is none.
+    /// There is no base.
     NOTHING_THERE,
-    /// The file is so short that looking for differences costs more than it saves.
+    /// The file is so small that computing a delta costs more than it saves.
     SHORT,
-    /// The place cannot copy ranges of a file by itself.
+    /// The backend does not support server-side range copies.
     NO_COPYING,
-    /// The old copy was cut otherwise.
+    /// The base was indexed with different chunk sizes.
     OTHER_SIZES,
-    /// Hardly anything of it can be used.
+    /// Too little of the base is reusable.
     LITTLE_IN_COMMON,
-    /// It would fall into more pieces than the place takes.
+    /// The patch would exceed the backend's piece limit.
     TOO_MANY_PIECES,
-    /// What was put together of it was not what it should have been.
+    /// The assembled file failed read-back verification.
     WRONG_WHEN_READ
   }
 
-  /// Some whole chunks of the new file that lie one behind the other.
+  /// A run of consecutive chunks of the target.
   sealed interface Piece {
-    /// Its number in the new file.
+    /// The number of the piece's first chunk in the target.
     int firstChunk();
 
-    /// Of its first byte in the new file.
+    /// The byte offset of the piece in the target.
     long position();
 
     long lengthBytes();
 
-    /// They lie in the old file, in the same order.
-    ///
-    /// @param oldPosition where
+    /// Chunks that are copied from the base, starting at byte offset `basePosition`.
     record Old(int firstChunk, long position, long lengthBytes, long oldPosition)
         implements Piece {}
 
+    /// Chunks that must be transferred.
     record Fresh(int firstChunk, long position, long lengthBytes) implements Piece {}
   }
 
-  /// What a place takes.
+  /// The backend's constraints on assembly.
   ///
-  /// @param leastBytes of every piece but the last
-  /// @param piecesMax how many there may be
+  /// @param minPieceBytes minimum size of every piece except the last
   record Limits(long leastBytes, int piecesMax) {}
 
-  /// Below this a file is brought whole without a look at what is there.
+  /// Smaller files are always copied in full.
   long SHORT_BYTES = 256 << 10;
 
-  /// A piece costs as much as sending so many bytes, so that what is torn to shreds is brought
-  /// whole.
+  /// The overhead of one piece in equivalent transferred bytes, so that a heavily fragmented patch
+  /// loses to a full copy.
   long PIECE_COST_BYTES = 2 << 10;
 
-  /// Decides.
+  /// Chooses the cheapest way to produce `target`.
   ///
-  /// @param old null if nothing is known to be there
-  /// @param limits null if the place cannot copy by itself
+  /// @param base null if no existing copy is known
+  /// @param limits null if the backend cannot copy ranges
   static DeltaPlan of(ChunkIndex wanted, @Nullable ChunkIndex old, @Nullable Limits limits) {
     if (old == null) {
       return new Whole(Why.NOTHING_THERE);
@@ -113,14 +112,14 @@ public sealed interface DeltaPlan {
     return new Pieced(pieces, fresh, wanted.sizeBytes() - fresh);
   }
 
-  /// The longest pieces: neighbours in the new file that are neighbours in the old one, too.
+  /// Matches target chunks to base chunks and merges adjacent matches into maximal pieces.
   private static List<Piece> runs(ChunkIndex wanted, ChunkIndex old) {
     var places = places(old);
     var runs = new ArrayList<Piece>();
     int next = -1;
     for (int i = 0; i < wanted.count(); i++) {
       var key = wanted.key(i);
-      // Of several that are alike, the one that goes on where the last one ended.
+      // Among identical chunks, prefer the one that continues the current run.
       Integer found =
           next >= 0 && next < old.count() && old.key(next).equals(key)
               ? Integer.valueOf(next)
@@ -160,7 +159,7 @@ public sealed interface DeltaPlan {
     }
   }
 
-  /// Null if they are no neighbours at their source.
+  /// Returns null unless both pieces are contiguous in the same source.
   private static @Nullable Piece joined(Piece first, Piece second) {
     long length = first.lengthBytes() + second.lengthBytes();
     return switch (first) {
@@ -174,7 +173,7 @@ public sealed interface DeltaPlan {
     };
   }
 
-  /// Brings more where a piece would be too short: what is old in part, or old and short.
+  /// Converts reused bytes to literal bytes where a piece would otherwise be too small.
   private static List<Piece> widened(List<Piece> runs, ChunkIndex wanted, long leastBytes) {
     var pieces = new ArrayList<Piece>();
     for (int i = 0; i < runs.size(); i++) {
@@ -193,9 +192,9 @@ public sealed interface DeltaPlan {
     return pieces;
   }
 
-  /// Lets a short piece have the first chunks of what follows it.
+  /// Extends an undersized literal piece with the leading chunks of the following run.
   ///
-  /// @return what is left of that; null if nothing is
+  /// @return the remainder of the run, or null if all of it was consumed
   private static @Nullable Piece lend(
       List<Piece> pieces, Piece.Fresh open, Piece run, ChunkIndex wanted, long leastBytes) {
     if (!(run instanceof Piece.Old old)) {

@@ -2,16 +2,16 @@ package io.kintsugi.delta;
 
 import java.nio.ByteBuffer;
 
-/// Finds where the chunks of a stream of bytes end: FastCDC with normalised chunking. A border
-/// depends on the 64 bytes before it and on where the chunk began, so an edit moves only the
-/// borders near it, whatever it inserts or takes away.
+/// Finds content-defined chunk boundaries using FastCDC with normalized chunking.
 ///
-/// Bytes are looked at where they lie, in pieces of any length: the borders are the same.
+/// A boundary depends only on the preceding 64 bytes and the start of the chunk, so an insertion or
+/// deletion moves only nearby boundaries. The input is not copied, and the result does not depend
+/// on how it is split into buffers.
 public final class FastCdcChunker {
   private static final long[] GEAR = GearTable.table();
 
-  /// By so many bits a border is less likely before the normal length than at random, and more
-  /// likely behind it.
+  /// Mask bits added before the normal size and removed after it, to concentrate chunk lengths
+  /// there.
   private static final int NORMALISATION_BITS = 2;
 
   private final ChunkSizes sizes;
@@ -27,20 +27,19 @@ public final class FastCdcChunker {
     lateMask = mask(bits - NORMALISATION_BITS);
   }
 
-  /// The highest bits: every byte of the last 64 has its part in them.
+  /// Uses the high bits, which depend on all of the last 64 bytes.
   private static long mask(int bits) {
     return -1L << (Long.SIZE - bits);
   }
 
-  /// Bytes since the last border.
+  /// Returns the number of bytes consumed since the last boundary.
   public int pendingBytes() {
     return lengthBytes;
   }
 
-  /// Looks at bytes that follow those seen so far, up to the first border, and moves the position
-  /// there; without one, to the limit.
+  /// Advances the buffer to the next boundary, or to its limit if there is none.
   ///
-  /// @return whether there is a border
+  /// @return whether a boundary was found
   public boolean next(ByteBuffer bytes) {
     if (bytes.hasArray()) {
       int base = bytes.arrayOffset();
@@ -60,9 +59,9 @@ public final class FastCdcChunker {
     return cut(end) >= 0;
   }
 
-  /// As [#next(ByteBuffer)], in an array.
+  /// Scans `[from, to)` for the next boundary.
   ///
-  /// @return the index behind the border; -1 if none lies here
+  /// @return the exclusive end of the chunk, or -1 if no boundary was found
   public int next(byte[] bytes, int from, int to) {
     int at = skip(from, to);
     int early = until(at, to, sizes.normalBytes());
@@ -75,7 +74,7 @@ public final class FastCdcChunker {
     return cut(end);
   }
 
-  /// No chunk is shorter than the least, so nothing before that is looked at.
+  /// Skips the bytes below the minimum chunk size, where no boundary is allowed.
   private int skip(int from, int to) {
     int length = Math.clamp(sizes.minBytes() - lengthBytes, 0, to - from);
     lengthBytes += length;
@@ -86,7 +85,7 @@ public final class FastCdcChunker {
     return from + Math.clamp(chunkBytes - lengthBytes, 0, to - from);
   }
 
-  /// A chunk that has its full length ends, whatever it holds.
+  /// Forces a boundary at the maximum chunk size if none was found.
   private int behind(int found, int from, int to) {
     if (found >= 0) {
       return found;

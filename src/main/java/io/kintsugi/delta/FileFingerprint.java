@@ -3,8 +3,8 @@ package io.kintsugi.delta;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
-/// What a place tells of a file without reading it. A recipe is that of a file as long as the file
-/// bears the stamp that it bore when it was cut.
+/// File metadata used to detect changes without reading the content. A [ChunkIndex] is valid as
+/// long as the file's fingerprint is unchanged.
 ///
-/// @param tag compared, never understood; null where a place tells none
+/// @param tag an opaque version tag, or null if the backend provides none
 public record FileFingerprint(long sizeBytes, Instant modified, @Nullable String tag) {}

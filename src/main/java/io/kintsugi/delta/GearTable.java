@@ -1,7 +1,7 @@
 package io.kintsugi.delta;
 
-/// A random number for each value of a byte. Where files are cut follows from these, so they are
-/// the same for ever: the first 256 of SplitMix64 from the seed on.
+/// Generates the FastCDC gear table: the first 256 outputs of SplitMix64 for a fixed seed. Stored
+/// chunk indexes depend on these values, so they must never change.
 final class GearTable {
   /// `kintsugi` in ASCII.
   static final long SEED = 0x6b69_6e74_7375_6769L;

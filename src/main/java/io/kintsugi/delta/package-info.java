@@ -1,6 +1,6 @@
-/// Files as lists of chunks that their content cuts: [io.kintsugi.delta.FastCdcChunker] finds the
-/// borders, a [io.kintsugi.delta.ChunkIndex] names what lies between them, a
-/// [io.kintsugi.delta.DeltaPlan] says how one file becomes another. Knows only the JDK.
+/// Delta transfer based on content-defined chunking. [io.kintsugi.delta.FastCdcChunker] finds chunk
+/// boundaries, a [io.kintsugi.delta.ChunkIndex] lists a file's chunks, and a
+/// [io.kintsugi.delta.DeltaPlan] says which of them must be transferred. Depends only on the JDK.
 @NullMarked
 package io.kintsugi.delta;
 

@@ -9,39 +9,37 @@ import java.util.Deque;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// All that lies below a folder, in the order of the UTF-8 bytes of whole paths, where a folder's
-/// path ends in `/`. It can be taken up after any path, by another process too.
+/// Walks a directory tree in UTF-8 byte order of full paths, where directory paths end in `/`. A
+/// walk can be resumed after any path, even by another process.
 ///
-/// The end is told only after everything was listed, below a root that was the same all the while.
-/// Whatever else happens is an exception, and the walk may be asked to go on from where it stood;
-/// but one that is patient passes over what alone cannot be looked at, and tells of it. It sees no
-/// snapshot: what comes or goes meanwhile may be met or not. Blocks; used by one thread at a time.
+/// The end is reported only if everything was listed and the root's identity is unchanged. After an
+/// exception, [#next] may be called again to retry. The walk is not a snapshot: concurrent changes
+/// may or may not be seen. Blocking and not thread-safe.
 public final class DirectoryWalker {
   private static final int PAGE_ENTRIES = 4096;
 
-  /// Of folders above this many levels the rest of the page is kept; deeper ones are listed again
-  /// when the walk comes back to them.
+  /// Bounds memory: deeper levels discard their page on descent and list it again on return.
   private static final int LEVELS_KEPT = 16;
 
-  /// One name that was met.
+  /// A visited entry.
   ///
-  /// @param cursor its path, by which a walk can be taken up again after it
+  /// @param cursor its path, usable for resuming the walk after it
   public record Found(String cursor, Entry entry) {
-    /// Relative to the root of the place.
+    /// Returns the path relative to the backend root, without a trailing slash.
     public String path() {
       return entry.kind() == Kind.FOLDER ? cursor.substring(0, cursor.length() - 1) : cursor;
     }
   }
 
-  /// What could not be looked at: nothing is known of it, nor of what lies below it.
+  /// A path that could not be inspected. Nothing is known about it or its descendants.
   ///
-  /// @param path of a folder it ends in `/`
+  /// @param path ends in `/` for a directory
   public record Unread(String path, DriverError fault) {}
 
-  /// Some of what was met.
+  /// One batch of results.
   ///
-  /// @param unread on the way to these
-  /// @param end nothing comes after these
+  /// @param unreadable the paths skipped while collecting the entries
+  /// @param end true if the walk is complete
   public record Batch(List<Found> found, List<Unread> unread, boolean end) {
     public Batch {
       found = List.copyOf(found);
@@ -49,17 +47,17 @@ public final class DirectoryWalker {
     }
   }
 
-  /// A folder on the way from the top to where the walk stands.
+  /// The listing state of one directory on the current path.
   private static final class Level {
     /// Ends in `/`; empty for the root.
     private final String prefix;
 
     private final Deque<Entry> page = new ArrayDeque<>();
 
-    /// All up to this key has been given out.
+    /// The last key returned to the caller.
     private String given;
 
-    /// The next page begins after it; null if there is none.
+    /// The key after which the next page starts, or null after the last page.
     private @Nullable String next;
 
     Level(String prefix, String given) {
@@ -72,7 +70,6 @@ public final class DirectoryWalker {
       return prefix.isEmpty() ? "" : prefix.substring(0, prefix.length() - 1);
     }
 
-    /// Forgets what was listed ahead.
     void drop() {
       page.clear();
       next = given;
@@ -87,8 +84,8 @@ public final class DirectoryWalker {
   private final List<Unread> unread = new ArrayList<>();
   private @Nullable Identity root;
 
-  /// @param directory where it begins; `""` for the root
-  /// @param after the last [Found#cursor] of an earlier walk; `""` for the beginning
+  /// @param directory the directory to walk; `""` for the root
+  /// @param after the last [WalkEntry#cursor] of an earlier walk; `""` to start at the beginning
   public DirectoryWalker(StorageDriver driver, String directory, String after) {
     this(driver, directory, after, PAGE_ENTRIES, false);
   }
@@ -97,7 +94,7 @@ public final class DirectoryWalker {
     this(driver, directory, after, pageEntries, false);
   }
 
-  /// As a new one, but folders that may not be read, or err, are passed over.
+  /// Creates a walker that reports unreadable subdirectories and continues instead of failing.
   public static DirectoryWalker patient(StorageDriver driver, String directory, String after) {
     return new DirectoryWalker(driver, directory, after, PAGE_ENTRIES, true);
   }
@@ -113,12 +110,12 @@ public final class DirectoryWalker {
 
   private String within(String after) {
     if (!after.startsWith(top)) {
-      throw new IllegalArgumentException("not below " + top + ": " + after);
+      throw new IllegalArgumentException("Cursor is not below " + top + ": " + after);
     }
     return after.substring(top.length());
   }
 
-  /// Puts down one level for each folder of a path, each after its part of it.
+  /// Rebuilds the level stack from a cursor, with one level per path segment.
   private void descend(String after) {
     var prefix = top;
     var rest = after;
@@ -134,7 +131,7 @@ public final class DirectoryWalker {
     }
   }
 
-  /// The next entries, at most `limit` of them; fewer come at the end, and before a fault.
+  /// Returns up to `limit` entries. A batch is shorter only at the end or before an error.
   public Batch next(int limit) throws DriverException {
     if (root == null) {
       root = driver.identity();
@@ -152,7 +149,7 @@ public final class DirectoryWalker {
       if (found.isEmpty()) {
         throw e;
       }
-      // What is at hand is given out first; the next call meets the fault again.
+      // Return the entries collected so far. The next call retries the failed operation.
     }
     var passed = List.copyOf(unread);
     unread.clear();
@@ -168,7 +165,7 @@ public final class DirectoryWalker {
         unread.add(
             new Unread(
                 level.prefix + entry.key(),
-                new DriverError.Io(level.prefix + entry.key(), "nothing but its name is told")));
+                new DriverError.Io(level.prefix + entry.key(), "cannot read file attributes")));
       }
       if (entry.kind() == Kind.FOLDER) {
         if (levels.size() >= LEVELS_KEPT) {
@@ -180,7 +177,7 @@ public final class DirectoryWalker {
     }
   }
 
-  /// False if the folder has no more.
+  /// Returns false if the directory has no more entries.
   private boolean fill(Level level) throws DriverException {
     while (level.page.isEmpty() && level.next != null) {
       try {
@@ -192,8 +189,8 @@ public final class DirectoryWalker {
         if (level.prefix.equals(top) || !(gone || (patient && isOfOne(e.fault())))) {
           throw e;
         }
-        // Removed since it was met, or ill by itself. If more than this folder is, the levels above
-        // will tell.
+        // The directory was deleted or is unreadable. A wider failure will surface at a parent
+        // level.
         if (!gone) {
           unread.add(new Unread(level.prefix, e.fault()));
         }
@@ -203,7 +200,7 @@ public final class DirectoryWalker {
     return !level.page.isEmpty();
   }
 
-  /// Whether a fault says something of what it met alone.
+  /// Returns whether the error concerns a single path rather than the whole backend.
   public static boolean isOfOne(DriverError fault) {
     return fault instanceof DriverError.Denied
         || fault instanceof DriverError.Io
@@ -213,7 +210,7 @@ public final class DirectoryWalker {
   private void ascend() throws DriverException {
     if (levels.size() == 1 && !driver.identity().equals(root)) {
       throw new DriverException(
-          new DriverError.Disconnected("", "another folder stands where the walk began"));
+          new DriverError.Disconnected("", "the root directory was replaced during the walk"));
     }
     levels.pop();
   }

@@ -1,70 +1,69 @@
 package io.kintsugi.driver;
 
-/// Why a driver could not do what it was asked, as far as the place tells.
+/// The backend-independent reason why a [StorageDriver] operation failed.
 public sealed interface DriverError {
-  /// The name, or a folder above it, is not there.
+  /// The file or one of its parent directories does not exist.
   record NotFound(String name) implements DriverError {}
 
   record Exists(String name) implements DriverError {}
 
-  /// What bears the other name is not this, but the place would take one for the other.
+  /// The name collides with the existing name `other` on a case-insensitive backend.
   record Alike(String name, String other) implements DriverError {}
 
-  /// No file there can bear this name: it is too long, or has a sign that means something else.
+  /// The backend cannot store this name: it is too long or contains a reserved character.
   record Unsayable(String name, String message) implements DriverError {}
 
-  /// No room: of the disk, of a quota, or of inodes.
+  /// Disk space, quota or inodes are exhausted.
   record Full(String name) implements DriverError {}
 
-  /// The whole place takes no writes.
+  /// The entire backend rejects writes.
   record ReadOnly(String name) implements DriverError {}
 
   record Denied(String name) implements DriverError {}
 
-  /// This process may open no more files; the place itself may be well.
+  /// This process has run out of file descriptors. The backend may be healthy.
   record TooManyFiles(String name) implements DriverError {}
 
-  /// The place did not answer in time. What was asked for may have happened, or may happen yet.
+  /// The backend did not respond in time. The operation may have taken effect, or may still do so.
   record Timeout(String name) implements DriverError {}
 
-  /// Nobody answers: the connection broke or cannot be made, nothing is mounted, the driver was
-  /// closed. What was asked for may have happened. Another attempt may find a way.
+  /// The connection failed, the file system is not mounted or the driver is closed. The operation
+  /// may have taken effect. A retry may succeed.
   record Disconnected(String name, String message) implements DriverError {}
 
-  /// The place does not do so much at once; it is well otherwise. Not before a moment has passed.
+  /// The backend is healthy but overloaded. Retry after a delay.
   record Throttled(String name) implements DriverError {}
 
-  /// The place refuses who asks, or is not the one that was meant: a wrong password, an unknown
-  /// host key, no such share. Another attempt helps only after somebody has changed something.
+  /// The settings are wrong, for example the password, host key or share. Retrying does not help
+  /// until an operator fixes them.
   record Misconfigured(String name, String message) implements DriverError {}
 
-  /// Anything else. Nothing follows from it about what lies there.
+  /// Any other failure. It implies nothing about the stored data.
   record Io(String name, String message) implements DriverError {}
 
-  /// The name that was worked on.
+  /// Returns the path of the failed operation; empty if the error concerns the whole backend.
   String name();
 
-  /// For a person.
+  /// Returns a human-readable message.
   default String text() {
     return switch (this) {
       case NotFound(var name) -> "not found: " + name;
-      case Exists(var name) -> "exists already: " + name;
+      case Exists(var name) -> "already exists: " + name;
       case Alike(var name, var other) ->
-          "taken already: " + name + " is " + other + " there, where case makes no difference";
-      case Unsayable(var name, var message) -> "not a name there: " + at(name) + message;
+          "name conflict: " + name + " collides with " + other + " on a case-insensitive backend";
+      case Unsayable(var name, var message) -> "invalid name: " + at(name) + message;
       case Full(var name) -> "no space left: " + name;
       case ReadOnly(var name) -> "read-only: " + name;
       case Denied(var name) -> "permission denied: " + name;
       case TooManyFiles(var name) -> "too many open files: " + name;
-      case Timeout(var name) -> "no answer in time: " + name;
+      case Timeout(var name) -> "timed out: " + name;
       case Disconnected(var name, var message) -> "not connected: " + at(name) + message;
-      case Throttled(var name) -> "too much at once: " + name;
+      case Throttled(var name) -> "throttled: " + name;
       case Misconfigured(var name, var message) -> "misconfigured: " + at(name) + message;
       case Io(var name, var message) -> "I/O error: " + at(name) + message;
     };
   }
 
-  /// What is wrong with a place as a whole has no name.
   private static String at(String name) {
     return name.isEmpty() ? "" : name + ": ";
   }

@@ -1,6 +1,6 @@
 package io.kintsugi.driver;
 
-/// A driver could not do what it was asked; [#fault] says why.
+/// Thrown when a [StorageDriver] operation fails. [#error] classifies the failure.
 public final class DriverException extends Exception {
   private final transient DriverError fault;
 

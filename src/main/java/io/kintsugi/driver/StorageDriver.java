@@ -8,312 +8,306 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/// One place that holds files, spoken to in names relative to its root with `/` between segments.
+/// Blocking file access to one storage backend, such as a directory, share or bucket. Names are
+/// `/`-separated paths relative to the backend's root; `""` is the root.
 ///
-/// Every call may block, for ever on a hung mount: it is made on threads kept for this place alone.
-/// What an implementation promises is written down in its conformance test.
+/// Any call may block indefinitely on a hung mount, so calls must run on threads dedicated to this
+/// backend. Failures are classified by [DriverError]. "Durable" means surviving a power loss.
+/// `DriverConformance` tests this contract against every implementation.
 public interface StorageDriver extends AutoCloseable {
-  /// What the root is just now. Another disk at the same path is another identity.
+  /// Identifies the current root. A different disk at the same path has a different identity.
   ///
-  /// @param key compared, never understood
+  /// @param key an opaque value, only compared for equality
   record Identity(String key) {}
 
-  /// Room, as the place tells it.
+  /// Capacity as reported by the backend.
   ///
-  /// @param freeBytes what may really be written
-  /// @param freeInodes how many more files fit; -1 if the place has no such bound, or does not tell
+  /// @param freeBytes bytes available to this process
+  /// @param freeInodes the number of files that can still be created; -1 if unlimited or unknown
   record Space(long totalBytes, long freeBytes, long freeInodes) {
-    /// Of a place that has no bound, or does not tell.
+    /// The backend is unlimited or does not report its capacity.
     public static final Space UNTOLD = new Space(Long.MAX_VALUE, Long.MAX_VALUE, -1);
   }
 
-  /// What bears a name.
+  /// The type of a directory entry.
   enum Kind {
     FILE,
     FOLDER,
-    /// A symbolic link, which is never followed; a device; a name that this port cannot say.
+    /// A symbolic link (never followed), a device, or a name that this API cannot represent.
     OTHER,
-    /// It errs when it is looked at, so that nothing is known of it but its name.
+    /// The entry's attributes could not be read, so only its name is known.
     UNTOLD
   }
 
-  /// One name in a folder, as the place tells it without opening it.
+  /// The metadata of a directory entry.
   ///
-  /// @param name the last segment of its path
-  /// @param sizeBytes 0 but for a file
-  /// @param modified the epoch if the place does not tell
-  /// @param tag compared, never understood: as long as it stays the same nobody has written to the
-  ///   file by way of the place. Null if the place tells nothing beyond size and time
+  /// @param name the last path segment
+  /// @param sizeBytes 0 unless it is a file
+  /// @param modified the epoch if unknown
+  /// @param tag an opaque value that changes with every write through the backend; null if the
+  ///     backend provides none
   record Entry(String name, Kind kind, long sizeBytes, Instant modified, @Nullable String tag) {
-    /// Where it stands in a listing: a folder as if its name ended in `/`, so that a folder's
-    /// content follows it directly in the order of whole paths.
+    /// Returns the sort key. Directories get a trailing `/`, so that their contents follow them
+    /// directly in full-path order.
     public String key() {
       return kind == Kind.FOLDER ? name + "/" : name;
     }
   }
 
-  /// Part of a listing.
+  /// One page of a listing.
   ///
-  /// @param next the key to ask on after, even if no entry is here; null at the end
+  /// @param next the key to continue after, even if this page is empty; null on the last page
   record Page(List<Entry> entries, @Nullable String next) {
     public Page {
       entries = List.copyOf(entries);
     }
   }
 
-  /// What happened in a folder that is watched, by paths relative to the root of the place.
+  /// An event from a watched directory. Paths are relative to the backend root.
   sealed interface Change {
-    /// Something bears this path now, or has other content; `folder` tells which.
+    /// A file or directory was created or modified.
     record Appeared(String path, boolean directory) implements Change {}
 
     record Vanished(String path) implements Change {}
 
-    /// More happened below this folder than was told: it has to be looked through.
+    /// Events below this directory were lost, so it must be rescanned.
     record Overflowed(String directory) implements Change {}
 
-    /// Nothing more will be told; whoever still wants to know watches anew.
+    /// The watch has stopped. The caller must start a new one to receive further events.
     record Ended(DriverError fault) implements Change {}
   }
 
-  /// What a place does with ranges of a file.
+  /// Whether the backend can copy byte ranges between files.
   sealed interface Copying {
-    /// It copies them, and none of their bytes come here.
+    /// Ranges are copied without passing through this process.
     ///
-    /// @param leastBytes of each range, and of all that is written between two, but for the last of
-    ///   a file
-    /// @param piecesMax how many pieces a file may be made of
+    /// @param minPieceBytes minimum size of each copied range and of the data written between two
+    ///     ranges, except for the last piece
+    /// @param maxPieces maximum number of pieces per file
     record Within(long leastBytes, int piecesMax) implements Copying {}
 
-    /// Copying is reading and writing again.
+    /// Copying requires reading the data and writing it back.
     record Never(String why) implements Copying {}
   }
 
-  /// A watch that goes on until it is closed.
+  /// An active directory watch.
   interface Watching extends AutoCloseable {
-    /// Nothing is told once this has returned, and neither thread nor descriptor stays; unless the
-    /// listener itself calls it, then what it is just told is the last.
+    /// Stops the watch and releases its thread and descriptor. No event is delivered afterwards. If
+    /// called by the listener, the current event is the last.
     @Override
     void close();
   }
 
-  /// Fails with [DriverError.NotFound] if the root is not there.
+  /// Returns the root's identity. Fails with [DriverError.NotFound] if the root does not exist.
   Identity identity() throws DriverException;
 
-  /// Whether earlier releases told the root, as it is now, by this key.
+  /// Returns whether earlier releases would have identified the current root by this key.
   default boolean wasToldAs(String key) throws DriverException {
     return false;
   }
 
-  /// Makes the root, and whatever is missing above it, findable after a loss of power.
+  /// Durably creates the root and any missing parents.
   void createRoot() throws DriverException;
 
-  /// The names in a folder (`""` is the root), in no order; not what lies deeper.
+  /// Returns the names of a directory's direct children in no particular order.
   List<String> list(String directory) throws DriverException;
 
-  /// What bears a name (`""` is the root), without following a symbolic link.
+  /// Returns an entry's metadata without following symbolic links. Fails with
+  /// [DriverError.NotFound] if it does not exist.
   Entry stat(String name) throws DriverException;
 
-  /// The first names in a folder, in the order of the UTF-8 bytes of their keys; not what lies
-  /// deeper, nor what a [Publishing] that never ended left behind. Needs no more memory than
-  /// `limit` entries take, however many there are.
+  /// Lists a directory's direct children in UTF-8 byte order of their keys, omitting temporary
+  /// files. Memory use is bounded by `limit`, regardless of the directory's size.
   ///
-  /// @param after the key ([Entry#key]) that the first one comes after; `""` for the beginning
+  /// @param after the [Entry#key] to start after; `""` for the first page
   Page list(String directory, String after, int limit) throws DriverException;
 
-  /// Makes a folder in one that exists; does nothing if it is there.
+  /// Creates a directory whose parent exists. Idempotent.
   void createDirectory(String directory) throws DriverException;
 
-  /// Takes a folder away; fails if anything lies in it.
+  /// Removes a directory. Fails unless it is empty.
   void removeDirectory(String directory) throws DriverException;
 
-  /// A new file under a name that nothing bears. Makes its folder if only that is missing, never
-  /// the one above: a root that vanished stays vanished. The name may not appear before the first
-  /// [Writing#flush].
+  /// Creates a file, failing with [DriverError.AlreadyExists] at the latest on flush if the name is
+  /// in use. The file may be invisible until [WriteHandle#flush].
   ///
-  /// @param sizeBytes how many bytes will be written; -1 if nobody knows yet
+  /// A missing parent directory is created, but no further ancestor and never the root, so a lost
+  /// root is not silently recreated.
+  ///
+  /// @param sizeBytes the number of bytes that will be written, or -1 if unknown
   Writing createNew(String name, long sizeBytes) throws DriverException;
 
-  /// As [#createNew(String, long)], for a length that nobody knows yet.
+  /// Like [#createNew(String, long)] with an unknown size.
   default Writing createNew(String name) throws DriverException {
     return createNew(name, -1);
   }
 
-  /// Bytes that will take a name in one step, whatever file bears it until then. Makes its folder
-  /// as [#createNew] does. Fails with [DriverError.Exists], at the latest when it is published, if
-  /// a folder bears the name.
+  /// Starts a file that atomically replaces `name` when published. Creates the parent like
+  /// [#createNew]. If the name is a directory, fails with [DriverError.AlreadyExists] at the latest
+  /// on publish.
   ///
-  /// @param sizeBytes how many bytes will be written; -1 if nobody knows yet
+  /// @param sizeBytes the number of bytes that will be written, or -1 if unknown
   Publishing createReplacing(String name, long sizeBytes) throws DriverException;
 
-  /// Whether, and in which pieces, the place makes a file of ranges of another by itself.
   default Copying copying() throws DriverException {
-    return new Copying.Never("places of this kind copy no ranges");
+    return new Copying.Never("this origin type does not support range copies");
   }
 
-  /// As [#createReplacing], for a file that has ranges in common with one that is there.
+  /// Like [#createReplacing], but ranges may be copied from an existing file.
   ///
-  /// @param base the file that ranges are copied from, often the one that is to be replaced; null
-  ///   if none are
+  /// @param base the file to copy from, often the one being replaced; null if nothing is copied
   default Assembling createAssembling(String name, @Nullable String base, long sizeBytes)
       throws DriverException {
-    throw new DriverException(new DriverError.Io(name, "places of this kind copy no ranges"));
+    throw new DriverException(new DriverError.Io(name, "this origin type does not support range copies"));
   }
 
-  /// How long after a file was written another writing may leave the very same time on it. Nothing
-  /// where a place tells tags of the content.
+  /// Returns the interval within which two writes may get the same modification time. Zero if the
+  /// backend provides content tags.
   default Duration timeGrain() {
     return Duration.ofSeconds(2);
   }
 
-  /// Whether the place can do what [#createAppending] promises.
+  /// Returns whether [#createAppending] is supported.
   boolean canAppend();
 
-  /// A new file as [#createNew] makes it, to be grown by offset and flushed again and again while
-  /// others read it. Asked for only where [#canAppend] says so.
+  /// Creates a file like [#createNew] that can be extended and flushed repeatedly while it is being
+  /// read. Requires [#canAppend].
   Appending createAppending(String name) throws DriverException;
 
   Reading openRead(String name) throws DriverException;
 
-  /// As [#openRead], for what is read once and then not for long: where the place can do it, the
-  /// bytes come from the disk itself and leave the memory of others alone.
+  /// Like [#openRead], but bypasses the page cache where possible. Intended for data that is read
+  /// only once.
   Reading openUncached(String name) throws DriverException;
 
-  /// Bytes of a file, without opening it.
+  /// Returns a file's size in bytes without opening it.
   long sizeOf(String name) throws DriverException;
 
-  /// Returns when the content of a file, whoever wrote it, survives a loss of power.
+  /// Makes a file's content durable, regardless of which process wrote it.
   void flushFile(String name) throws DriverException;
 
-  /// Returns when the names made in this folder so far survive a loss of power.
+  /// Makes the directory's current entries durable.
   void flushDirectory(String directory) throws DriverException;
 
-  /// The content of a small file; longer ones are cut at `maxBytes`.
+  /// Reads at most the first `maxBytes` of a file.
   byte[] readSmall(String name, int maxBytes) throws DriverException;
 
-  /// A new small file, itself and its name flushed.
+  /// Creates a file and makes its content and directory entry durable.
   void createSmall(String name, byte[] content) throws DriverException;
 
-  /// Puts other content into a small file that exists, and flushes it and its name.
+  /// Overwrites an existing file and makes its content and directory entry durable.
   void rewriteSmall(String name, byte[] content) throws DriverException;
 
-  /// Takes a file's name away; it survives a loss of power once its folder is flushed. Does nothing
-  /// if it is not there.
+  /// Removes a file. Idempotent. The removal is durable once the directory is flushed.
   void remove(String name) throws DriverException;
 
-  /// Gives a file another name, which nothing may bear yet; makes the folder of that as
-  /// [#createNew] does. It survives a loss of power once both folders are flushed.
+  /// Renames a file, failing with [DriverError.AlreadyExists] if the target exists. Creates the
+  /// target's parent like [#createNew]. Durable once both directories are flushed.
   void move(String from, String to) throws DriverException;
 
   Space space() throws DriverException;
 
-  /// Whether a file could be made in this folder now, as far as can be told without making one.
+  /// Estimates whether a file could be created in the directory, without creating one.
   boolean isWritable(String directory) throws DriverException;
 
-  /// Whether somebody has a file open for writing, as far as the place tells.
+  /// Returns true if any process is known to have the file open for writing.
   default boolean isOpenForWriting(String name) throws DriverException {
     return false;
   }
 
-  /// Tells what changes in a folder and below from now on, whoever changes it. The listener is
-  /// called by a thread of the watch, and must be quick.
+  /// Watches a directory recursively for changes by any process. The listener runs on the watch
+  /// thread and must not block.
   ///
-  /// @return null where the place does not tell
+  /// @return null if the backend does not support change notification
   default @Nullable Watching watch(String directory, Consumer<Change> listener)
       throws DriverException {
     return null;
   }
 
-  /// Gives up writings of a process that died, where the place itself keeps something of them that
-  /// nobody sees: those that were begun before then, under names of the caller's own.
+  /// Aborts incomplete uploads that a crashed process left on the backend, if they started before
+  /// `before` and their name matches `isOwned`.
   ///
-  /// @return how many were given up
+  /// @return the number of aborted uploads
   default int giveUp(Instant before, Predicate<String> own) throws DriverException {
     return 0;
   }
 
-  /// What this place cannot do of what is promised here, in words for a person; empty if nothing.
+  /// Describes, for operators, the guarantees of this interface that the backend cannot provide.
   default List<String> shortcomings() throws DriverException {
     return List.of();
   }
 
-  /// Ends what is under way, which fails with [DriverError.Disconnected] as does whatever is asked
-  /// for later, and lets go of connections, threads and descriptors. May be called by any thread,
-  /// and more than once.
+  /// Releases connections, threads and descriptors. Pending and later operations fail with
+  /// [DriverError.Disconnected]. Thread-safe and idempotent.
   @Override
   void close();
 
-  /// Something open, to be closed by who opened it.
+  /// An open file that the caller must close.
   interface Opened extends AutoCloseable {
     @Override
     void close() throws DriverException;
   }
 
-  /// A file being written from its first byte on, in order. Used by one thread at a time. Closing
-  /// leaves the file as it is.
+  /// Writes a file sequentially. Closing neither flushes nor removes the file. Not thread-safe.
   interface Writing extends Opened {
-    /// Appends all that remains in the buffer, which is the caller's again afterwards.
+    /// Appends the buffer's remaining bytes. The caller may reuse the buffer afterwards.
     void write(ByteBuffer bytes) throws DriverException;
 
-    /// May bring what was written so far nearer to the disk, so that the flush to come has less to
-    /// do. Promises nothing; but a fault that it meets is told, because the flush may not meet it
-    /// again.
+    /// Optionally starts write-back to shorten the final flush. This guarantees no durability, but
+    /// errors are thrown because the final flush might not report them again.
     default void flushAhead() throws DriverException {}
 
-    /// Returns when every byte written survives a loss of power, and the file bears its name. Asked
-    /// for when all is written.
+    /// Makes the content durable and the file visible under its name. Call after the last write.
     void flush() throws DriverException;
   }
 
-  /// A file that takes its name when it is whole. Until then nobody sees anything of it; closing it
-  /// without [#publish] leaves nothing behind. If the process dies, a name that [TempFileNames#is]
-  /// knows may stay.
+  /// Writes a file that stays invisible until [#publish]. Closing without publishing discards it. A
+  /// crash may leave a file that matches [TempFileNames#isTemporary].
   interface Publishing extends Writing {
-    /// Has the file bear this time, as finely as the place keeps times, instead of that of its
-    /// writing. Asked for when all is written, right before [#publish]. Does nothing where the time
-    /// is the place's own, as in a bucket.
+    /// Sets the modification time, to the backend's precision. Call directly before [#publish]. Has
+    /// no effect on backends that assign the time themselves, such as S3.
     default void date(Instant modified) throws DriverException {}
 
-    /// Flushes, and gives the file its name in one step: whoever opens the name finds the old
-    /// content whole or the new. Asked for once, when all is written. The name survives a loss of
-    /// power once its folder is flushed. After a [DriverError.Timeout] or
-    /// [DriverError.Disconnected] either may stand there.
+    /// Flushes and atomically replaces the target, so readers see either all old or all new
+    /// content. Call once, after the last write. The replacement is durable once the directory is
+    /// flushed. After [DriverError.Timeout] or [DriverError.Disconnected] the outcome is unknown.
     void publish() throws DriverException;
   }
 
-  /// A file that is put together of ranges of another and of new bytes, in their order.
+  /// Assembles a file sequentially from new bytes and ranges of a base file.
   interface Assembling extends Publishing {
-    /// Appends a range of the other file, as that was when this was made, or as it is now: who
-    /// cares looks at its entry before and after.
+    /// Appends a range of the base file. Concurrent changes to the base may or may not be seen;
+    /// compare its entry before and after to detect them.
     void copy(long position, long lengthBytes) throws DriverException;
 
-    /// All that was appended so far, to be read back before it is published; null where a place
-    /// shows nothing of it until then. To be closed before this is.
+    /// Opens the unpublished content for read-back, or returns null if the backend cannot. Close
+    /// the result before this handle.
     @Nullable Reading written() throws DriverException;
 
-    /// What the name is told to bear after it was published; null unless it is certain that these
-    /// very bytes are what is told of. That needs [StorageDriver#timeGrain] between the last
-    /// writing and the publishing where a place tells no tags.
+    /// Returns the published file's entry, or null if it might describe another writer's content.
+    /// On backends without tags, this is reliable only if [StorageDriver#timestampGranularity]
+    /// elapsed between the last write and publishing.
     @Nullable Entry published() throws DriverException;
   }
 
-  /// A file being grown by offset. Used by one thread at a time. Closing leaves the file as it is.
-  /// After a failed write or flush nothing is known of what was not flushed before.
+  /// Writes a file at explicit offsets. After a failed write or flush, all unflushed data is in an
+  /// unknown state. Closing neither flushes nor removes the file. Not thread-safe.
   interface Appending extends Opened {
-    /// Writes all that remains in the buffer from a position on.
+    /// Writes the buffer's remaining bytes at `position`.
     void write(ByteBuffer bytes, long position) throws DriverException;
 
-    /// Returns when every byte written so far, and the length of the file, survive a loss of power.
+    /// Makes the written bytes and the file length durable.
     void flush() throws DriverException;
   }
 
-  /// An open file. Used by any number of threads at a time, but closed by the last one alone.
+  /// Reads a file at explicit offsets. Reads may be concurrent; close only after all have finished.
   interface Reading extends Opened {
     long sizeBytes() throws DriverException;
 
-    /// Fills the buffer from a position on; fewer bytes mean that the file ends there.
+    /// Fills the buffer and returns the number of bytes read. A short read means end of file.
     int read(ByteBuffer target, long position) throws DriverException;
 
-    /// As [#read(ByteBuffer, long)] into one buffer after the other.
+    /// Like [#read(ByteBuffer, long)], filling the buffers in order.
     default long read(List<ByteBuffer> targets, long position) throws DriverException {
       long read = 0;
       for (var target : targets) {
@@ -325,27 +319,25 @@ public interface StorageDriver extends AutoCloseable {
       return read;
     }
 
-    /// Reads into memory of the driver's own, which saves a copy. Fewer bytes mean that the file
-    /// ends there.
+    /// Reads into a driver-owned buffer to avoid a copy. A short read means end of file.
     ///
-    /// @return null if that cannot be done now; then they are to be read in the usual way
+    /// @return null if this is currently not possible; the caller then falls back to `read`
     default @Nullable Lent lend(long position, int lengthBytes) throws DriverException {
       return null;
     }
 
-    /// Whether large pieces come as soon as small ones, and so are worth less effort.
+    /// Returns whether large reads have about the same latency as small ones.
     default boolean favoursLargePieces() {
       return false;
     }
 
-    /// Says that what lies between two positions will be read soon, from front to back, and that
-    /// nobody writes there any more: where the place is far away, some of it may be asked for
-    /// before it is read. Returns at once, and holds until the next saying.
+    /// Hints that `[from, to)` will be read sequentially and is no longer being written, so a
+    /// remote driver may prefetch it. Does not block, and replaces any earlier hint.
     default void expect(long from, long to) {}
   }
 
-  /// Bytes in memory of a driver's own.
+  /// Data in a driver-owned buffer.
   ///
-  /// @param giveBack to be called at most once, when nobody reads them any more
+  /// @param release returns the buffer to the driver; run at most once, after the last access
   record Lent(ByteBuffer bytes, Runnable giveBack) {}
 }

@@ -8,19 +8,17 @@ import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/// What a process that died in the middle of its writing left behind, and nobody sees: files under
-/// names that [TempFileNames#is] knows, in all folders but some, and what the place itself keeps of
-/// names that are the caller's own.
+/// Removes the temporary files and incomplete uploads that crashed processes left on a backend.
 ///
-/// @param before what was begun later is left alone: longer ago than any writing can last, by the
-///   clock of the place
-/// @param apart folders of the root to pass over, in which nothing is ever published
-/// @param own whether a name is the caller's own
+/// @param before only older items are removed; by the backend's clock, this must be further in the
+///     past than any write can last
+/// @param excluded top-level directories to skip because they never contain temporary files
+/// @param isOwned selects the names whose incomplete uploads may be aborted
 public record TempFileCleanup(
     StorageDriver driver, Instant before, Set<String> apart, Predicate<String> own) {
   private static final int BATCH = 1000;
 
-  /// A folder in which something bears so many names that are none may seem to have no folders.
+  /// How many entries are sampled to find a subdirectory before assuming that there is none.
   private static final int TRIES = 8;
 
   private static final int STOPS_ONE_IN = 4;
@@ -29,16 +27,14 @@ public record TempFileCleanup(
     apart = Set.copyOf(apart);
   }
 
-  /// What was done.
+  /// The outcome of a sweep.
   ///
-  /// @param count how much was taken away
-  /// @param unread folders and leftovers that were passed over because they err
-  /// @param whole every folder was come to
+  /// @param removed the number of files and uploads removed
+  /// @param unreadable the number of directories and files skipped because of errors
+  /// @param complete true if every directory was visited
   public record Swept(int count, int unread, boolean whole) {}
 
-  /// Takes all of them away.
-  ///
-  /// @return how much was taken away
+  /// Sweeps without a time limit and returns the number of items removed.
   public static int sweep(
       StorageDriver driver, Instant before, Set<String> apart, Predicate<String> own)
       throws DriverException {
@@ -46,13 +42,13 @@ public record TempFileCleanup(
     return all.new Round("", Long.MAX_VALUE).run().count();
   }
 
-  /// Takes them away for so long. It begins anywhere, so that each folder has its turn sooner or
-  /// later where there is not the time for all.
+  /// Sweeps for at most `limit`. Starting at a random directory ensures that repeated partial
+  /// sweeps eventually cover everything.
   public Swept sweep(Duration limit, RandomGenerator random) throws DriverException {
     return new Round(somewhere(random), limit.toNanos()).run();
   }
 
-  /// Any folder, with `/` at its end; the root is `""`.
+  /// Returns a random directory with a trailing `/`, or `""` for the root.
   private String somewhere(RandomGenerator random) throws DriverException {
     var at = "";
     while (true) {
@@ -87,12 +83,12 @@ public record TempFileCleanup(
     return prefix.isEmpty() ? "" : prefix.substring(0, prefix.length() - 1);
   }
 
-  /// Whether a folder that gives this is passed over: it went meanwhile, or is ill by itself.
+  /// Returns whether the path was concurrently deleted or the error affects only that path.
   private static boolean passesOver(DriverError fault) {
     return fault instanceof DriverError.NotFound || DirectoryWalker.isOfOne(fault);
   }
 
-  /// One way through the folders: from one of them to the end, and from the root to that one.
+  /// Walks from the start directory to the end, then wraps around from the root.
   private final class Round {
     private final String begin;
     private final long beganNanos = System.nanoTime();
@@ -116,7 +112,7 @@ public record TempFileCleanup(
       return new Swept(count, unread, whole);
     }
 
-    /// False if there was no time for all of it.
+    /// Returns false if the time limit was reached.
     private boolean goOn(String after, @Nullable String end) throws DriverException {
       var walk = DirectoryWalker.patient(driver, "", after);
       while (true) {

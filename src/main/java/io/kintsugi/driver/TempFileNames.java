@@ -4,21 +4,21 @@ import java.util.HexFormat;
 import java.util.Locale;
 import java.util.concurrent.ThreadLocalRandom;
 
-/// Names that files bear until they are published.
+/// Generates and recognizes the temporary names that files have until they are published.
 public final class TempFileNames {
   private static final String PREFIX = ".kintsugi-";
   private static final String SUFFIX = ".part";
 
   private TempFileNames() {}
 
-  /// Whether this last segment of a path is of that sort. After a process died such a file is
-  /// nobody's, and may be removed once it is older than any writing can last.
+  /// Tests the last segment of a path. A matching file may be deleted once it is older than any
+  /// write can last.
   public static boolean is(String segment) {
     var name = segment.toLowerCase(Locale.ROOT);
     return name.startsWith(PREFIX) && name.endsWith(SUFFIX);
   }
 
-  /// A name in the same folder that nothing bears yet, as far as chance can tell.
+  /// Returns a random temporary path in the same directory as `name`.
   public static String beside(String name) {
     var directory = name.substring(0, name.lastIndexOf('/') + 1);
     return directory

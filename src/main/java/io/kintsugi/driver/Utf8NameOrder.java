@@ -2,10 +2,8 @@ package io.kintsugi.driver;
 
 import java.util.Comparator;
 
-/// The order of the UTF-8 bytes of names, in which every listing comes.
-///
-/// It differs from that of Java's strings where one has a character beyond U+FFFF and the other one
-/// of U+E000 to U+FFFF.
+/// Orders names by their UTF-8 bytes, as all listings do. This differs from `String.compareTo` when
+/// a character above U+FFFF is compared with one from U+E000 to U+FFFF.
 public final class Utf8NameOrder {
   public static final Comparator<String> INSTANCE = Utf8NameOrder::compare;
 

@@ -1,4 +1,5 @@
-/// The kinds of origin behind one blocking port. It knows names and bytes, nothing of shards.
+/// The blocking [io.kintsugi.driver.StorageDriver] API, with one subpackage per backend type.
+/// Drivers handle only paths and bytes and are independent of the shard format.
 @NullMarked
 package io.kintsugi.driver;
 

@@ -2,12 +2,12 @@ package io.kintsugi.erasure;
 
 import java.util.Arrays;
 
-/// The matrices of the code, as rows of field elements.
+/// Builds the Reed-Solomon encoding and reconstruction matrices over GF(2^8).
 final class CodingMatrix {
   private CodingMatrix() {}
 
-  /// The m parity rows over k data cells: Cauchy, scaled so that the first row and the first column
-  /// are ones. Data on disk depends on every element: this is fixed for ever.
+  /// Returns the m-by-k parity matrix: a Cauchy matrix scaled so that its first row and column are
+  /// ones. Stored data depends on it, so it must never change.
   static byte[][] parity(int k, int m) {
     var rows = new byte[m][k];
     for (int i = 0; i < m; i++) {
@@ -20,9 +20,9 @@ final class CodingMatrix {
     return rows;
   }
 
-  /// The rows that turn the cells of `sources` into those of `missing`. A missing shard is a row of
-  /// the generator (identity over parity) applied to the data, and the data are the inverse of the
-  /// sources' rows applied to the sources.
+  /// Returns the matrix that computes the `missing` cells from the `sources`. Inverting the
+  /// sources' rows of the generator matrix (identity above parity) yields the data, and a missing
+  /// shard is its generator row applied to that data.
   static byte[][] rebuild(int k, byte[][] parity, int[] sources, int[] missing) {
     var survivors = new byte[k][];
     for (int i = 0; i < k; i++) {
@@ -60,8 +60,7 @@ final class CodingMatrix {
     return product;
   }
 
-  /// Gauss and Jordan on `matrix | identity`; every matrix that reaches this is invertible, because
-  /// any k rows of the generator are.
+  /// Gauss-Jordan elimination on `matrix | identity`. Any k generator rows are invertible.
   private static byte[][] invert(byte[][] matrix) {
     int size = matrix.length;
     var work = new byte[size][];

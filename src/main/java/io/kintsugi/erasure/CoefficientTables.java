@@ -1,11 +1,11 @@
 package io.kintsugi.erasure;
 
-/// The coefficients of one weighted sum, with the tables that the kernels want, side by side, so
-/// that the inner loops find all of a source in one place.
+/// The coefficients of one matrix row and their multiplication tables, stored contiguously per
+/// source for the vector kernels.
 ///
-/// A product of a constant and a byte is the product of the byte's low bits plus that of its high
-/// bits. A vector of L lanes splits the byte after log2(L) bits and holds L products of either
-/// half. The low half is the same list for every width; the high half has a table for each.
+/// Multiplication distributes over XOR, so a byte's low and high bits can be looked up separately.
+/// A vector of L lanes splits the byte after log2(L) bits. All widths share the table for the low
+/// bits; each has its own for the high bits.
 final class CoefficientTables {
   static final int STRIDE = 192;
   private static final int LANES_MAX = 64;
@@ -25,13 +25,14 @@ final class CoefficientTables {
     return coefficients.length;
   }
 
-  /// Where the table of the high half begins within a stride: after the low half, the widest first.
+  /// Returns the offset of a high-bits table within a stride. These follow the low-bits table,
+  /// widest first.
   static int highOffset(int lanes) {
     return switch (lanes) {
       case 64 -> LANES_MAX;
       case 32 -> 2 * LANES_MAX;
       case 16 -> 2 * LANES_MAX + LANES_MAX / 2;
-      default -> throw new IllegalArgumentException("no table for " + lanes + " lanes");
+      default -> throw new IllegalArgumentException("Unsupported lane count: " + lanes);
     };
   }
 

@@ -1,8 +1,8 @@
 package io.kintsugi.erasure;
 
-/// The field of 256 elements with the polynomial 0x11d, as one table of all products.
+/// Table-based arithmetic in GF(2^8) with the polynomial 0x11d.
 final class GaloisField {
-  /// The product of `a` and `b` stands at `a * 256 + b`.
+  /// The product of `a` and `b` is at index `a * 256 + b`.
   static final byte[] PRODUCTS = products();
 
   static final int SIZE = 256;

@@ -7,9 +7,11 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/// Which kernel computes the codes of this process. The scalar one serves from the first moment;
-/// vector code is hundreds of times slower until the compiler has seen it often, so it takes over
-/// only after it was warmed up, gave the scalar one's bits and proved to be faster.
+/// Selects the [CodingKernel] for this process.
+///
+/// The scalar kernel is used at startup, because vector code is hundreds of times slower until the
+/// JIT has compiled it. A vector kernel takes over once it is warmed up, matches the scalar output
+/// and is measurably faster.
 public final class KernelSelector {
   private static final AtomicBoolean STARTED = new AtomicBoolean();
   private static final CountDownLatch WARM = new CountDownLatch(1);
@@ -22,14 +24,14 @@ public final class KernelSelector {
     return active.name();
   }
 
-  /// Starts the choice in the background, once; later calls do nothing.
+  /// Starts the selection on a background thread. Idempotent.
   public static void warmUp() {
     if (STARTED.compareAndSet(false, true)) {
       Thread.ofPlatform().daemon().name("erasure-warm-up").start(KernelSelector::choose);
     }
   }
 
-  /// Starts the choice if nobody has, and waits until it is made or the limit has passed.
+  /// Starts the selection if necessary and waits until it completes or the timeout expires.
   public static void awaitWarm(Duration limit) {
     warmUp();
     try {
@@ -43,13 +45,13 @@ public final class KernelSelector {
     return active;
   }
 
-  /// All kernels that can run here: the widest first, the scalar one last.
+  /// Returns the kernels supported here, widest first and scalar last.
   static List<CodingKernel> candidates() {
     var kernels = new ArrayList<CodingKernel>();
     try {
       kernels.addAll(VectorKernelFactory.kernels());
     } catch (LinkageError _) {
-      // The process was started without the vector module: active() says so.
+      // The JVM runs without the vector module; activeName() will report the scalar kernel.
     }
     kernels.add(ScalarKernel.INSTANCE);
     return kernels;

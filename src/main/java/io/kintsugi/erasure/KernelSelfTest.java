@@ -6,17 +6,18 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 
-/// Warms a kernel up, compares its bits with the scalar kernel's, and times it.
+/// Warms up the candidate kernels, verifies their output against the scalar kernel and picks the
+/// fastest.
 final class KernelSelfTest {
-  /// Enough for the compiler to have asked for the final code of every method.
+  /// Enough calls to trigger optimizing compilation of every method.
   private static final int SHORT_ROUNDS = 300;
 
   private static final Duration SHORT_ROUNDS_LIMIT = Duration.ofSeconds(20);
 
-  /// A width that the processor lacks is recognised after this long.
+  /// Bounds the time spent on a vector width that the CPU does not support natively.
   private static final Duration TIMING_LIMIT = Duration.ofSeconds(5);
 
-  /// A kernel is warm when its best round has not become better for this long.
+  /// A kernel counts as warm once its best time has not improved for this long.
   private static final Duration SETTLED = Duration.ofMillis(200);
 
   private static final Duration RACE = Duration.ofMillis(500);
@@ -24,13 +25,13 @@ final class KernelSelfTest {
   private static final int SOURCES_MAX = 8;
   private static final int CELL_BYTES = 8 * 1024;
 
-  /// Odd on purpose: the last step overlaps, and no vector is aligned.
+  /// Deliberately odd, so that vectors are unaligned and the last step overlaps.
   private static final int OFFSET = 13;
 
   private static final int TO = OFFSET + CELL_BYTES - 7;
 
-  /// Code that is not compiled yet takes milliseconds for a long cell, and it is the number of
-  /// calls that makes the compiler act.
+  /// Warm-up uses short cells: interpreted vector code is slow, and compilation is triggered by
+  /// call count.
   private static final int SHORT_TO = OFFSET + 1000;
 
   private final byte[][] sources = new byte[SOURCES_MAX][OFFSET + CELL_BYTES];
@@ -42,7 +43,7 @@ final class KernelSelfTest {
     for (byte[] source : sources) {
       random.nextBytes(source);
     }
-    // Counts more than others, because a node writes most of its bytes so.
+    // Added repeatedly to give it more weight, since most data is written as 6+2.
     var usual = MatrixMultiplier.of(CodingMatrix.parity(6, 2));
     for (int count = 2; count <= SOURCES_MAX; count++) {
       var ones = new byte[count];
@@ -56,8 +57,8 @@ final class KernelSelfTest {
     }
   }
 
-  /// The fastest sound kernel of `candidates`, the widest first and the reference last. Narrower
-  /// ones are tried until one is slower than the one before it.
+  /// Returns the fastest correct kernel. `candidates` lists the widest first and the reference
+  /// last. The search stops at the first kernel that is slower than its predecessor.
   static CodingKernel fastest(List<CodingKernel> candidates) {
     var reference = candidates.getLast();
     if (candidates.size() == 1) {
@@ -80,8 +81,8 @@ final class KernelSelfTest {
     return trial.race(sound);
   }
 
-  /// The one with the best round, of rounds in turns. Timed one after the other, a kernel that met
-  /// a busy moment, or was not compiled yet, would lose to one of half its speed for good.
+  /// Returns the kernel with the best round time. Rounds are interleaved so that a load spike or
+  /// late compilation cannot permanently favor a slower kernel.
   private CodingKernel race(List<CodingKernel> kernels) {
     var fastest = kernels.getFirst();
     long bestNanos = Long.MAX_VALUE;
@@ -100,8 +101,8 @@ final class KernelSelfTest {
     return fastest;
   }
 
-  /// Warms the kernel up, then runs rounds until they get no faster. It gives up at the limit on
-  /// one that never becomes faster than `toBeat`.
+  /// Warms up the kernel and measures until its time is stable and below the baseline, or until the
+  /// timeout.
   private long bestRoundNanos(CodingKernel kernel, long toBeat) {
     warmUp(kernel);
     long started = System.nanoTime();

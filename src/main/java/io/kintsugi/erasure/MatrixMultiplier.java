@@ -3,10 +3,9 @@ package io.kintsugi.erasure;
 import java.util.ArrayList;
 import java.util.List;
 
-/// A matrix of field elements, cut into the fewest passes over the source cells: a row of ones
-/// costs next to nothing beside another row.
+/// Multiplies source cells by a coding matrix in as few passes as possible. A row of ones shares a
+/// pass with a weighted row at almost no cost.
 final class MatrixMultiplier {
-  /// One walk over the sources.
   private interface Pass {
     void run(CodingKernel kernel, byte[][] sources, byte[][] targets, int from, int to);
   }
@@ -33,9 +32,9 @@ final class MatrixMultiplier {
     return new MatrixMultiplier(passes);
   }
 
-  /// Writes the product's rows over `[from, to)` of the sources into the targets. What is left over
-  /// after the last whole step of the kernel is covered by one more step that ends at `to`:
-  /// computing bytes twice is harmless. A range below one step is the scalar kernel's.
+  /// Computes one target per matrix row over `[from, to)`. A remainder shorter than the kernel's
+  /// step is covered by an overlapping final step. Ranges shorter than one step use the scalar
+  /// kernel.
   void apply(CodingKernel kernel, byte[][] sources, byte[][] targets, int from, int to) {
     int step = kernel.stepBytes();
     if (to - from < step) {
@@ -55,7 +54,7 @@ final class MatrixMultiplier {
     }
   }
 
-  /// The row that shares a pass with row `a`, or -1: a row of ones and a weighted one.
+  /// Returns a row that can share a pass with row `a` (one all ones, one weighted), or -1.
   private static int partner(byte[][] rows, boolean[] done, int a) {
     for (int b = a + 1; b < rows.length && copied(rows[a]) < 0; b++) {
       if (!done[b] && copied(rows[b]) < 0 && isOnes(rows[a]) != isOnes(rows[b])) {
@@ -89,7 +88,7 @@ final class MatrixMultiplier {
         kernel.bothSums(weights, sources, targets[plain], targets[weighted], from, to);
   }
 
-  /// The only source of a row that is a plain copy, or -1.
+  /// Returns the source index if the row merely copies one source, otherwise -1.
   private static int copied(byte[] row) {
     int source = -1;
     for (int j = 0; j < row.length; j++) {

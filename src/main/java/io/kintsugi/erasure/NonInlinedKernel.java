@@ -4,10 +4,11 @@ import java.lang.invoke.MethodHandle;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.MethodType;
 
-/// A kernel whose loops the compiler cannot inline into their callers. Inlined there, the vector
-/// operations exceed the compiler's limits in some processes and are carried out by objects on the
-/// heap, several times slower; on their own the loops always compile well. A method handle that is
-/// no constant is such a fence, for some nanoseconds per call.
+/// Wraps a kernel to prevent the JIT from inlining its loops into callers.
+///
+/// When inlined, the loops sometimes exceed the compiler's limits, and vectors are then allocated
+/// on the heap, which is several times slower. Calling through a non-constant method handle blocks
+/// inlining for a few nanoseconds per call.
 final class NonInlinedKernel implements CodingKernel {
   private static final MethodType SUM =
       type(int.class, byte[][].class, byte[].class, int.class, int.class);
@@ -85,7 +86,7 @@ final class NonInlinedKernel implements CodingKernel {
     return MethodType.methodType(void.class, parameters);
   }
 
-  /// Kernels declare no checked exception, so this passes on what they threw.
+  /// Kernels throw no checked exceptions, so this propagates the original throwable.
   private static RuntimeException unchecked(Throwable e) {
     if (e instanceof Error error) {
       throw error;

@@ -4,18 +4,17 @@ import java.util.Arrays;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 
-/// Reed-Solomon over GF(2^8)/0x11d for one geometry: k data cells, m parity cells, and any k of the
-/// k+m give back the others. Immutable and safe for any number of threads.
+/// Reed-Solomon codec over GF(2^8)/0x11d for k data cells and m parity cells. Any k cells suffice
+/// to reconstruct the others. Thread-safe.
 ///
-/// Cells are the bytes `[offset, offset + cellBytes)` of arrays of any length; nothing outside them
-/// is read or written, and neither the offset nor the length needs any alignment. The arrays of one
-/// call must be distinct.
+/// A cell is the range `[offset, offset + cellBytes)` of an array. No alignment is required, and
+/// bytes outside the range are not accessed. The arrays passed to one call must be distinct.
 public final class ReedSolomonCodec {
   public static final int K_MAX = 16;
   public static final int M_MAX = 8;
 
-  /// Beyond this many patterns of loss the cache starts again: a node meets few, and rebuilding an
-  /// entry costs less than coding one cell.
+  /// The cache is cleared at this size. A node sees few erasure patterns, and recomputing a decoder
+  /// costs less than coding one cell.
   private static final int REBUILDS_MAX = 512;
 
   private static final ConcurrentHashMap<Integer, ReedSolomonCodec> CODECS =
@@ -27,7 +26,7 @@ public final class ReedSolomonCodec {
   private final MatrixMultiplier encoding;
   private final ConcurrentHashMap<Loss, MatrixMultiplier> rebuilds = new ConcurrentHashMap<>();
 
-  /// Sources and missing shards as sets of bits.
+  /// The source and missing shard indexes as bit sets.
   private record Loss(int sources, int missing) {}
 
   private ReedSolomonCodec(int k, int m) {
@@ -37,10 +36,10 @@ public final class ReedSolomonCodec {
     this.encoding = MatrixMultiplier.of(parity);
   }
 
-  /// The codec of a geometry, 1 <= k <= 16 and 0 <= m <= 8; always the same one.
+  /// Returns the shared codec for 1 <= k <= 16 and 0 <= m <= 8.
   public static ReedSolomonCodec of(int k, int m) {
     if (k < 1 || k > K_MAX || m < 0 || m > M_MAX) {
-      throw new IllegalArgumentException("no code for k=" + k + " m=" + m);
+      throw new IllegalArgumentException("Unsupported geometry: k=" + k + " m=" + m);
     }
     return CODECS.computeIfAbsent(k * (M_MAX + 1) + m, _ -> new ReedSolomonCodec(k, m));
   }
@@ -53,8 +52,8 @@ public final class ReedSolomonCodec {
     return m;
   }
 
-  /// Computes the m parity cells from the k data cells. `shards` holds k+m arrays, data first;
-  /// parity is written over whatever was there.
+  /// Computes the parity cells. `shards` holds the k data arrays followed by the m parity arrays,
+  /// whose cells are overwritten.
   public void encode(byte[][] shards, int offset, int cellBytes) {
     requireShards(shards, cellBytes);
     for (byte[] shard : shards) {
@@ -64,10 +63,11 @@ public final class ReedSolomonCodec {
     encoding.apply(KernelSelector.current(), shards, targets, offset, offset + cellBytes);
   }
 
-  /// Rebuilds the cells of the `missing` shards, data or parity, from those of exactly k `sources`,
-  /// in one pass. Both are ascending and have no shard in common, and at most m shards may be
-  /// missing: one loss more is refused with an [IllegalArgumentException]. Arrays of shards that
-  /// are neither are not touched; they may be empty.
+  /// Reconstructs the `missing` data or parity cells from exactly k `sources`. Arrays of other
+  /// shards are not accessed and may be empty.
+  ///
+  /// @throws IllegalArgumentException if the index lists are not ascending and disjoint, or more
+  ///     than m shards are missing
   public void rebuild(byte[][] shards, int[] sources, int[] missing, int offset, int cellBytes) {
     requireShards(shards, cellBytes);
     var loss = loss(sources, missing);
@@ -93,25 +93,25 @@ public final class ReedSolomonCodec {
   private void requireShards(byte[][] shards, int cellBytes) {
     if (shards.length != k + m) {
       throw new IllegalArgumentException(
-          "%d shards for a code of %d+%d".formatted(shards.length, k, m));
+          "Got %d shards for a %d+%d code".formatted(shards.length, k, m));
     }
     if (cellBytes < 1) {
-      throw new IllegalArgumentException("a cell of " + cellBytes + " bytes");
+      throw new IllegalArgumentException("Cell size must be positive: " + cellBytes);
     }
   }
 
   private Loss loss(int[] sources, int[] missing) {
     if (sources.length != k) {
       throw new IllegalArgumentException(
-          "%d sources, and the code needs %d".formatted(sources.length, k));
+          "Got %d sources, expected %d".formatted(sources.length, k));
     }
     if (missing.length > m) {
       throw new IllegalArgumentException(
-          "%d shards missing, and the code bears the loss of %d".formatted(missing.length, m));
+          "%d shards missing, but at most %d can be reconstructed".formatted(missing.length, m));
     }
     var loss = new Loss(bits(sources), bits(missing));
     if ((loss.sources() & loss.missing()) != 0) {
-      throw new IllegalArgumentException("a missing shard is among the sources");
+      throw new IllegalArgumentException("A missing shard cannot also be a source");
     }
     return loss;
   }
@@ -122,7 +122,7 @@ public final class ReedSolomonCodec {
     for (int shard : shards) {
       if (shard <= previous || shard >= k + m) {
         throw new IllegalArgumentException(
-            "shards %s of %d are not ascending".formatted(Arrays.toString(shards), k + m));
+            "Shard indexes %s must be ascending and below %d".formatted(Arrays.toString(shards), k + m));
       }
       bits |= 1 << shard;
       previous = shard;

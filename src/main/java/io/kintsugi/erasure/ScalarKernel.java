@@ -1,6 +1,6 @@
 package io.kintsugi.erasure;
 
-/// The coder that runs on every machine: one table look-up per byte and coefficient.
+/// The portable kernel: one table lookup per byte and coefficient.
 final class ScalarKernel implements CodingKernel {
   static final ScalarKernel INSTANCE = new ScalarKernel();
 

@@ -7,25 +7,24 @@ import java.util.Arrays;
 import jdk.incubator.vector.ByteVector;
 import jdk.incubator.vector.VectorSpecies;
 
-/// The coder for processors with vectors of 256 bits that cannot select bytes across all of one
-/// (AVX2): there a product by tables takes dozens of instructions. The parity of 6+2, which most
-/// bytes are written with, is computed without tables; the rest is left to another kernel.
+/// Computes 6+2 parity without lookup tables and delegates all other matrices. It targets AVX2,
+/// which cannot shuffle bytes across a 256-bit vector and needs dozens of instructions per table
+/// lookup.
 ///
-/// A weighted sum is a polynomial in x: the coefficient of x^7 is the sum of the sources whose
-/// weight has bit 7, and so on. Horner's rule computes it with one doubling for each power.
+/// A weighted sum is a polynomial in x whose coefficient of x^i is the XOR of the sources whose
+/// weight has bit i set. Horner's rule evaluates it with one doubling per power.
 ///
-/// Doubling is written out seven times, and sums are shared between the powers, for the compiler:
-/// it does not inline a method of vectors that it has already compiled to much code, and gives up
-/// on a loop that is much longer than this one. In both cases each vector becomes an object on the
-/// heap, and the loop twenty times slower: measure before changing anything here.
+/// The doublings are unrolled and partial sums are shared because of JIT limits: it does not inline
+/// large compiled vector methods and gives up on much longer loops. In either case vectors are
+/// allocated on the heap and the loop is twenty times slower. Benchmark any change.
 final class SixPlusTwoKernel implements CodingKernel {
   private static final VectorSpecies<Byte> SPECIES = ByteVector.SPECIES_256;
   private static final int LANES = SPECIES.length();
 
-  /// The second row of parity of 6+2.
+  /// The second row of the 6+2 parity matrix.
   private static final byte[] ROW = {1, (byte) 0xe1, (byte) 0x97, (byte) 0xac, 0x52, (byte) 0xc8};
 
-  /// The field's polynomial without x^8, which has left the byte when it is subtracted.
+  /// The field polynomial without its x^8 term, applied when a doubling overflows.
   private static final byte REST = 0x1d;
 
   private final CodingKernel other;
@@ -56,7 +55,7 @@ final class SixPlusTwoKernel implements CodingKernel {
       other.weightedSum(weights, sources, target, from, to);
       return;
     }
-    // The weighted sum is stored last, over the plain one.
+    // The weighted sum is stored last and overwrites the plain sum.
     parity(sources, target, target, from, to);
   }
 

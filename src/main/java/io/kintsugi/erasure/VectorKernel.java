@@ -6,17 +6,15 @@ import jdk.incubator.vector.ByteVector;
 import jdk.incubator.vector.VectorOperators;
 import jdk.incubator.vector.VectorSpecies;
 
-/// The coder on byte vectors of one width. This class is the pattern: [VectorKernelFactory] defines
-/// it once per width, with the species as class data, because the compiler needs the species as a
-/// constant and one source must serve all widths.
+/// The SIMD kernel. [VectorKernelFactory] defines a hidden copy of this class per vector width and
+/// passes the species as class data, because the JIT needs it to be a constant.
 ///
-/// The products come from [CoefficientTables] by selection, two per byte. Selection looks at the
-/// low bits of an index only, so the low half of a byte needs no mask. The high half is shifted in
-/// words of 32 bits: what comes in from the neighbouring byte lands in bits that the selection, or
-/// the table of the high half, ignores.
+/// Each byte takes two lookups in [CoefficientTables]. `selectFrom` uses only the low bits of an
+/// index, so the low part needs no mask. The high part is shifted in 32-bit lanes; bits shifted in
+/// from the neighboring byte are ignored by the selection or by the table.
 ///
-/// All loops have the same shape, two vectors of each source at a time. The compiler gives up on
-/// longer ones, and then they are ten times slower: measure before changing anything here.
+/// Every loop processes two vectors per source. The JIT gives up on longer loops, which then run
+/// ten times slower. Benchmark any change.
 final class VectorKernel implements CodingKernel {
   private static final VectorSpecies<Byte> SPECIES = species();
   private static final int LANES = SPECIES.length();
@@ -124,7 +122,7 @@ final class VectorKernel implements CodingKernel {
               MethodHandles.lookup(), ConstantDescs.DEFAULT_NAME, VectorSpecies.class);
       return species.check(byte.class);
     } catch (IllegalAccessException e) {
-      throw new LinkageError("no species for the vector kernel", e);
+      throw new LinkageError("Cannot read the vector species from class data", e);
     }
   }
 }

@@ -7,12 +7,13 @@ import java.util.stream.Stream;
 import jdk.incubator.vector.ByteVector;
 import jdk.incubator.vector.VectorSpecies;
 
-/// The vector kernels that this processor may run. Touching this class without the vector module is
-/// a [LinkageError].
+/// Creates the vector kernels that this CPU supports. Using this class without the vector module
+/// throws [LinkageError].
 final class VectorKernelFactory {
   private VectorKernelFactory() {}
 
-  /// The widest first. A width above the processor's own would run, but thousands of times slower.
+  /// Returns the kernels, widest first. Widths above the CPU's own are excluded because emulation
+  /// is thousands of times slower.
   static List<CodingKernel> kernels() {
     int widestBits = ByteVector.SPECIES_PREFERRED.vectorBitSize();
     return Stream.of(ByteVector.SPECIES_512, ByteVector.SPECIES_256, ByteVector.SPECIES_128)
@@ -31,7 +32,7 @@ final class VectorKernelFactory {
   private static CodingKernel kernel(VectorSpecies<Byte> species) {
     try (var bytes = VectorKernel.class.getResourceAsStream("VectorKernel.class")) {
       if (bytes == null) {
-        throw new NoClassDefFoundError("the vector kernel is not a resource of its class loader");
+        throw new NoClassDefFoundError("VectorKernel.class was not found on the class path");
       }
       var kernel =
           MethodHandles.lookup()
@@ -41,7 +42,7 @@ final class VectorKernelFactory {
               .newInstance();
       return new NonInlinedKernel((CodingKernel) kernel);
     } catch (IOException | ReflectiveOperationException e) {
-      throw new LinkageError("no vector kernel of " + species.vectorBitSize() + " bits", e);
+      throw new LinkageError("Cannot define the " + species.vectorBitSize() + "-bit vector kernel", e);
     }
   }
 }

@@ -1,6 +1,6 @@
-/// Reed-Solomon: [io.kintsugi.erasure.ReedSolomonCodec] turns k cells into k+m of which any k give
-/// back the others, and [io.kintsugi.erasure.KernelSelector] says with which instructions. Knows
-/// only the JDK.
+/// Reed-Solomon erasure coding. [io.kintsugi.erasure.ReedSolomonCodec] encodes and reconstructs
+/// cells, using the scalar or SIMD kernel chosen by [io.kintsugi.erasure.KernelSelector]. Depends
+/// only on the JDK.
 @NullMarked
 package io.kintsugi.erasure;
 

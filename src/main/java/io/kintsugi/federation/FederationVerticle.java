@@ -31,12 +31,14 @@ import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.time.Duration;
 
-/// Federated buckets: makes one tree of the files that lie on several origins, finds them and gives
-/// them out. Configuration: `hashBytesPerSecond`, at which each origin's files are read in the
-/// background to find out which are the same (50 MB/s; 0: no bound), `careTickMillis`, how often it
-/// is looked whether anything is due to be verified or made equal (5 s), `silenceMillis`, how long
-/// a copy that is read may say nothing before another one is (3 s), and `metadataBytes`, what may
-/// be remembered for the time when no origin answers (100 MB).
+/// Serves federated buckets (trees), which merge the plain files of several origins into one
+/// namespace.
+///
+/// Configuration:
+/// - `hashBytesPerSecond`: per-origin limit for background hashing (50 MB/s; 0 means unlimited)
+/// - `careTickMillis`: interval between checks for due verification and mirroring (5 s)
+/// - `silenceMillis`: how long a read may stall before it fails over to another replica (3 s)
+/// - `metadataBytes`: size of the metadata cache that is used when no origin responds (100 MB)
 public final class FederationVerticle extends VerticleBase {
   private static final long HASH_BYTES_PER_SECOND = 50_000_000;
   private static final long CARE_TICK_MILLIS = 5_000;
@@ -118,7 +120,7 @@ public final class FederationVerticle extends VerticleBase {
     var writer = new TreeFileWriter(env, trees.origins(), finder, deeds, turns, figures);
     var remover = new TreeFileDeleter(env, finder, deeds, turns, figures);
     var bus = env.bus();
-    // Whatever became of it, what was seen before is not shown any more.
+    // Invalidate on failure too, because a failed change may have been partly applied.
     bus.handle(
         TreeWriteContract.PUT_ENTRY,
         request ->

@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Answers how the copies in trees fare, and what is being done for them.
+/// Handles bus requests to start verifying a tree and to report its maintenance status.
 final class TreeMaintenanceHandler {
   private static final int TOLD_MAX = 3;
 
@@ -79,7 +79,7 @@ final class TreeMaintenanceHandler {
     return new SubsystemStatus("trees", word, trees.env().clock().instant(), complaint());
   }
 
-  /// Rot in files that no tree shows is nobody's here.
+  /// Summarizes the corrupt replicas that belong to any tree, or returns null if there are none.
   private @Nullable String complaint() {
     var shown =
         rots.all().stream()
@@ -93,6 +93,6 @@ final class TreeMaintenanceHandler {
             .limit(TOLD_MAX)
             .map(damage -> "%s:%s %s".formatted(damage.originId(), damage.path(), damage.state()))
             .collect(Collectors.joining(", "));
-    return shown.size() + " rotten copies: " + some + (shown.size() > TOLD_MAX ? ", ..." : "");
+    return shown.size() + " corrupt replicas: " + some + (shown.size() > TOLD_MAX ? ", ..." : "");
   }
 }

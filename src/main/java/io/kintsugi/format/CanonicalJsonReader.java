@@ -9,15 +9,15 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// Reads what [CanonicalJsonWriter] wrote, field by field in the same order, and nothing else.
+/// Parses the output of [CanonicalJsonWriter]. Fields must be read in the order they were written.
 ///
-/// It need not refuse every other spelling of the same values: the caller writes them again and
-/// compares the bytes.
+/// The parser accepts some non-canonical input. Callers detect it by encoding the parsed values
+/// again and comparing the bytes.
 final class CanonicalJsonReader {
   private final String text;
   private int at;
 
-  /// The bytes are not what this format writes.
+  /// The input is not valid in this format.
   static class Malformed extends Exception {
     private static final long serialVersionUID = 1;
 
@@ -26,12 +26,12 @@ final class CanonicalJsonReader {
     }
   }
 
-  /// The bytes are sound, but a later format wrote them.
+  /// The input was written in a newer format version.
   static final class UnknownFormat extends Malformed {
     private static final long serialVersionUID = 1;
 
     UnknownFormat() {
-      super("an unknown format");
+      super("unsupported format version");
     }
   }
 
@@ -40,7 +40,7 @@ final class CanonicalJsonReader {
       var bytes = ByteBuffer.wrap(source, offset, length);
       text = StandardCharsets.UTF_8.newDecoder().decode(bytes).toString();
     } catch (CharacterCodingException e) {
-      throw new Malformed("not UTF-8");
+      throw new Malformed("invalid UTF-8");
     }
     expect("{");
   }
@@ -85,7 +85,7 @@ final class CanonicalJsonReader {
       String key = quoted();
       expect(":");
       if (entries.put(key, quoted()) != null || entries.size() > PartialManifest.MAX_ENTRIES) {
-        throw malformed("a repeated or surplus entry");
+        throw malformed("duplicate key or too many entries");
       }
     }
     return entries;
@@ -101,17 +101,17 @@ final class CanonicalJsonReader {
       }
       values.add(quoted());
       if (values.size() > PartialManifest.MAX_ENTRIES) {
-        throw malformed("surplus values");
+        throw malformed("too many array elements");
       }
     }
     return values;
   }
 
-  /// The object ends here, and only padding follows.
+  /// Consumes the closing brace and checks that only padding follows.
   void finish() throws Malformed {
     expect("}");
     if (!text.substring(at).chars().allMatch(c -> c == ' ')) {
-      throw malformed("bytes after the end");
+      throw malformed("unexpected trailing data");
     }
   }
 
@@ -153,7 +153,7 @@ final class CanonicalJsonReader {
       at = end;
       return value;
     } catch (NumberFormatException e) {
-      throw malformed("a number beyond 63 bits");
+      throw malformed("number exceeds 63 bits");
     }
   }
 
@@ -167,7 +167,7 @@ final class CanonicalJsonReader {
     at = end;
     while (!skip("\"")) {
       if (at >= text.length()) {
-        throw malformed("a text without end");
+        throw malformed("unterminated string");
       }
       char c = text.charAt(at++);
       out.append(c == '\\' ? escaped() : c);
@@ -177,7 +177,7 @@ final class CanonicalJsonReader {
 
   private char escaped() throws Malformed {
     if (at >= text.length()) {
-      throw malformed("a text without end");
+      throw malformed("unterminated string");
     }
     char c = text.charAt(at++);
     return switch (c) {
@@ -188,13 +188,13 @@ final class CanonicalJsonReader {
       case 'f' -> '\f';
       case 'r' -> '\r';
       case 'u' -> control();
-      default -> throw malformed("an unknown escape");
+      default -> throw malformed("invalid escape sequence");
     };
   }
 
   private char control() throws Malformed {
     if (text.length() - at < 4 || !FormatStrings.isLowerHex(text.substring(at, at + 4), 4)) {
-      throw malformed("an unknown escape");
+      throw malformed("invalid escape sequence");
     }
     char c = (char) Integer.parseInt(text, at, at + 4, 16);
     at += 4;

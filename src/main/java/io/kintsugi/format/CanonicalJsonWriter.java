@@ -6,10 +6,11 @@ import java.util.List;
 import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 
-/// Writes one canonical JSON object: the order of the calls, no spaces, raw UTF-8, minimal escapes.
+/// Writes one canonical JSON object: fields in call order, no whitespace, raw UTF-8, minimal
+/// escapes.
 ///
-/// Values of bounded width count as if they were as wide as they can be: what they lack goes to the
-/// end as spaces. So the length of the whole is known before the values are.
+/// A padded field reserves its maximum width, and the unused part is appended as spaces after the
+/// object. The total length is therefore known before the values are.
 final class CanonicalJsonWriter {
   private static final String NULL = "null";
 
@@ -26,14 +27,14 @@ final class CanonicalJsonWriter {
     return value == null ? literal(name, NULL) : text(name, value);
   }
 
-  /// A text of at most so many ASCII characters without escapes, or null, at full width.
+  /// Writes a nullable ASCII string that needs no escaping, reserving `maxChars` for it.
   CanonicalJsonWriter wideText(String name, @Nullable String value, int maxChars) {
     String literal = value == null ? NULL : '"' + value + '"';
     slack += maxChars + 2 - literal.length();
     return literal(name, literal);
   }
 
-  /// A number of at most so many digits, or null, at full width.
+  /// Writes a nullable number, reserving `maxDigits` for it.
   CanonicalJsonWriter wideNumber(String name, @Nullable Long value, int maxDigits) {
     String literal = value == null ? NULL : Long.toString(value);
     slack += maxDigits - literal.length();

@@ -8,13 +8,13 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.Locale;
 
-/// The name that a block of bytes gives itself: CID version 1, codec `raw`, multihash SHA-256.
+/// An IPFS content identifier for a block: CID version 1, codec `raw`, multihash SHA-256.
 ///
-/// It is written in base32 (`bafkrei...`), and read in base32, base16 and base58btc.
+/// CIDs are formatted in base32 (`bafkrei...`) and parsed from base32, base16 or base58btc.
 ///
-/// @param sha256 of the block: 64 lower-case hexadecimal digits
+/// @param sha256 the block's digest as 64 lower-case hexadecimal digits
 public record Cid(String sha256) {
-  /// Version 1, codec raw, hash sha2-256, of 32 bytes: as variable-length integers a byte each.
+  /// Four one-byte varints: version 1, codec raw, hash sha2-256, digest length 32.
   private static final byte[] HEAD = {0x01, 0x55, 0x12, 0x20};
 
   private static final int HASH_BYTES = 32;
@@ -27,35 +27,36 @@ public record Cid(String sha256) {
 
   public Cid {
     if (sha256.length() != 2 * HASH_BYTES || !isLowerHex(sha256)) {
-      throw new IllegalArgumentException("not a SHA-256 in lower-case hexadecimal");
+      throw new IllegalArgumentException("SHA-256 digest must be 64 lower-case hexadecimal digits");
     }
   }
 
-  /// The name of these bytes, from where the buffer stands to its limit.
+  /// Computes the CID of the buffer's remaining bytes without changing its position.
   public static Cid of(ByteBuffer block) {
     try {
       var sum = MessageDigest.getInstance("SHA-256");
       sum.update(block.duplicate());
       return new Cid(HexFormat.of().formatHex(sum.digest()));
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("this JDK has no SHA-256", e);
+      throw new IllegalStateException("SHA-256 is not available in this JDK", e);
     }
   }
 
-  /// Reads a name.
+  /// Parses a CID in any supported base.
   ///
-  /// @throws IllegalArgumentException says what it is instead of a name of this kind
+  /// @throws IllegalArgumentException if it is invalid or unsupported; the message is phrased to
+  ///     follow the name of the offending field
   public static Cid parse(String text) {
     var bytes = decode(text);
     if (bytes.length < HASH_AT + 2 || bytes[0] != HEAD[0]) {
-      throw new IllegalArgumentException("is no CID of version 1");
+      throw new IllegalArgumentException("is not a version 1 CID");
     }
     if (bytes[CODEC_AT] != HEAD[CODEC_AT]) {
-      throw new IllegalArgumentException("is no CID of raw bytes (codec 0x55)");
+      throw new IllegalArgumentException("is not a CID of raw bytes (codec 0x55)");
     }
     boolean known = Arrays.equals(bytes, 0, HEAD.length, HEAD, 0, HEAD.length);
     if (!known || bytes.length != HEAD.length + HASH_BYTES) {
-      throw new IllegalArgumentException("is no CID by SHA-256 (multihash 0x12, 32 bytes)");
+      throw new IllegalArgumentException("is not a SHA-256 CID (multihash 0x12, 32 bytes)");
     }
     return new Cid(HexFormat.of().formatHex(bytes, HEAD.length, bytes.length));
   }
@@ -63,7 +64,7 @@ public record Cid(String sha256) {
   private static byte[] decode(String text) {
     if (text.length() < 2 || text.length() > LONGEST_TEXT) {
       throw new IllegalArgumentException(
-          "is no CID: a CID looks like bafkrei... and has 59 letters");
+          "is not a CID: a CID looks like bafkrei... and has 59 characters");
     }
     var digits = text.substring(1);
     return switch (text.charAt(0)) {
@@ -74,14 +75,14 @@ public record Cid(String sha256) {
       case 'z' -> base58(digits);
       case 'Q' ->
           throw new IllegalArgumentException(
-              "is a CID of version 0, which names a node of a graph and not raw bytes");
+              "is a version 0 CID, which identifies a DAG node rather than raw bytes");
       default ->
           throw new IllegalArgumentException(
-              "is no CID in base32 (b...), base16 (f...) or base58btc (z...)");
+              "is not a CID in base32 (b...), base16 (f...) or base58btc (z...)");
     };
   }
 
-  /// A text must be in one case, for another spelling of a name would be another key.
+  /// Rejects mixed case, which would give one CID many spellings, and returns lower case.
   private static String uniform(String digits, String expected) {
     if (!digits.equals(expected)) {
       throw new IllegalArgumentException("mixes upper and lower case");
@@ -104,7 +105,7 @@ public record Cid(String sha256) {
       }
     }
     if (held != 0 || bits >= BITS_PER_BASE32) {
-      throw new IllegalArgumentException("is cut short or too long");
+      throw new IllegalArgumentException("is truncated or too long");
     }
     return bytes;
   }
@@ -115,7 +116,7 @@ public record Cid(String sha256) {
     for (int i = 0; i < digits.length(); i++) {
       number = number.multiply(base).add(BigInteger.valueOf(digit(BASE58, digits.charAt(i))));
     }
-    // A version is no zero, so there are no leading zeros to keep; a sign byte may be.
+    // The version byte is non-zero, so a leading zero can only be BigInteger's sign byte.
     var bytes = number.toByteArray();
     return bytes[0] == 0 ? Arrays.copyOfRange(bytes, 1, bytes.length) : bytes;
   }
@@ -123,7 +124,7 @@ public record Cid(String sha256) {
   private static int digit(String alphabet, char letter) {
     int digit = alphabet.indexOf(letter);
     if (digit < 0) {
-      throw new IllegalArgumentException("has a letter that its base does not have: " + letter);
+      throw new IllegalArgumentException("contains an invalid character: " + letter);
     }
     return digit;
   }
@@ -132,7 +133,7 @@ public record Cid(String sha256) {
     return text.chars().allMatch(c -> (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'));
   }
 
-  /// The name in base32, as it is usual: 59 letters.
+  /// Returns the canonical 59-character form.
   public String text() {
     var bytes = Arrays.copyOf(HEAD, HEAD.length + HASH_BYTES);
     System.arraycopy(HexFormat.of().parseHex(sha256), 0, bytes, HEAD.length, HASH_BYTES);

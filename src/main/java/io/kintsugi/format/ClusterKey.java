@@ -14,8 +14,8 @@ import javax.crypto.Mac;
 import javax.crypto.spec.HKDFParameterSpec;
 import javax.crypto.spec.SecretKeySpec;
 
-/// The secret of a cluster, 256 bits. It never works itself: each purpose has its own key, derived
-/// by HKDF-SHA-256.
+/// The cluster's 256-bit master secret. It is never used directly: a separate key is derived for
+/// each [Purpose] with HKDF-SHA-256.
 public final class ClusterKey {
   public static final int BYTES = 32;
   public static final int MAC_BYTES = 32;
@@ -28,7 +28,7 @@ public final class ClusterKey {
   private final int keyId;
   private final Map<Purpose, SecretKeySpec> derived = new EnumMap<>(Purpose.class);
 
-  /// What a derived key is for; no two purposes share one.
+  /// Selects a derived key.
   public enum Purpose {
     FOOTER("kintsugi/footer/1"),
     MARKER("kintsugi/marker/1"),
@@ -50,30 +50,29 @@ public final class ClusterKey {
     }
   }
 
-  /// A new key from a source of randomness that nobody can foresee.
   public static ClusterKey generate(SecureRandom random) {
     var secret = new byte[BYTES];
     random.nextBytes(secret);
     return new ClusterKey(secret);
   }
 
-  /// Reads 64 hexadecimal digits. The message of a refusal does not repeat them.
+  /// Parses 64 hexadecimal digits. The error message never includes the input.
   public static ClusterKey parse(String hex) {
-    FormatStrings.require(HEX_KEY.matcher(hex).matches(), "a cluster key is 64 hexadecimal digits");
+    FormatStrings.require(HEX_KEY.matcher(hex).matches(), "Cluster key must be 64 hexadecimal digits");
     return new ClusterKey(HexFormat.of().parseHex(hex));
   }
 
-  /// Names this key without telling it: first 4 bytes of what HKDF gives for `kintsugi/id/1`.
+  /// Returns a public identifier: the first 4 bytes of the HKDF output for `kintsugi/id/1`.
   public int keyId() {
     return keyId;
   }
 
-  /// The secret itself, as the key file and the recovery phrase hold it.
+  /// Returns the secret as stored in the key file and the recovery phrase.
   public String revealHex() {
     return HexFormat.of().formatHex(secret);
   }
 
-  /// HMAC-SHA-256 under the key of a purpose.
+  /// Computes HMAC-SHA-256 with the key derived for `purpose`.
   public byte[] mac(Purpose purpose, byte[] source, int offset, int length) {
     try {
       var mac = Mac.getInstance(MAC_NAME);
@@ -81,7 +80,7 @@ public final class ClusterKey {
       mac.update(source, offset, length);
       return mac.doFinal();
     } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("this JDK has no " + MAC_NAME, e);
+      throw new IllegalStateException(MAC_NAME + " is not available in this JDK", e);
     }
   }
 
@@ -89,12 +88,12 @@ public final class ClusterKey {
     return mac(purpose, source, 0, source.length);
   }
 
-  /// The key that secrets are wrapped with.
+  /// Returns the AES key used by [SecretCipher].
   SecretKeySpec wrappingKey() {
     return new SecretKeySpec(derive(secret, Purpose.WRAP.info), "AES");
   }
 
-  /// Whether a MAC is the right one, in a time that tells nothing.
+  /// Checks a MAC in constant time.
   public boolean verifies(Purpose purpose, byte[] source, byte[] mac) {
     return MessageDigest.isEqual(mac(purpose, source), mac);
   }
@@ -107,7 +106,7 @@ public final class ClusterKey {
               .thenExpand(info.getBytes(StandardCharsets.US_ASCII), MAC_BYTES);
       return KDF.getInstance("HKDF-SHA256").deriveData(parameters);
     } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("this JDK has no HKDF-SHA256", e);
+      throw new IllegalStateException("HKDF-SHA256 is not available in this JDK", e);
     }
   }
 

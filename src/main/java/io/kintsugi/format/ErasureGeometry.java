@@ -1,27 +1,27 @@
 package io.kintsugi.format;
 
-/// How many data shards (k) and parity shards (m) a segment has.
+/// The number of data shards (k) and parity shards (m) of a segment.
 public record ErasureGeometry(int k, int m) {
   public static final int MAX_K = 16;
   public static final int MAX_M = 8;
 
-  /// A segment of at most so many bytes is stored as plain copies.
+  /// Segments up to this size are replicated instead of striped.
   public static final int SMALL_SEGMENT_BYTES = 131_072;
 
   public ErasureGeometry {
-    FormatStrings.require(isValid(k, m), "no geometry: k is 1 to 16 and m is 0 to 8");
+    FormatStrings.require(isValid(k, m), "Invalid geometry: k must be 1 to 16 and m must be 0 to 8");
   }
 
   static boolean isValid(int k, int m) {
     return k >= 1 && k <= MAX_K && m >= 0 && m <= MAX_M;
   }
 
-  /// All shards of a segment.
+  /// Returns the total number of shards.
   public int n() {
     return k + m;
   }
 
-  /// The geometry that a segment of this size really gets: small ones are (1, m).
+  /// Returns the effective geometry for a segment: (1, m) if it is small, otherwise this one.
   public ErasureGeometry forSize(long segmentBytes) {
     return segmentBytes <= SMALL_SEGMENT_BYTES ? new ErasureGeometry(1, m) : this;
   }

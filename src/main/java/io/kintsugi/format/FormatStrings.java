@@ -5,9 +5,9 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.regex.Pattern;
 
-/// The few kinds of text that the format knows, and the one order it sorts by.
+/// Validates the strings that appear in the storage format.
 final class FormatStrings {
-  /// Order by the bytes of UTF-8. `String.compareTo` differs from it above U+FFFF.
+  /// Orders by UTF-8 bytes. `String.compareTo` gives a different order above U+FFFF.
   static final Comparator<String> BYTE_ORDER =
       (left, right) ->
           Arrays.compareUnsigned(
@@ -21,7 +21,7 @@ final class FormatStrings {
     if (text.length() != chars) {
       return false;
     }
-    // No branch for each digit: those of digests cannot be foreseen.
+    // Branch-free, because the digits of a digest defeat branch prediction.
     int others = 0;
     for (int i = 0; i < chars; i++) {
       int c = text.charAt(i);
@@ -30,12 +30,12 @@ final class FormatStrings {
     return others >= 0;
   }
 
-  /// An id that other parts hand out: of a version, an upload.
+  /// Returns whether the text is a valid version id or upload id.
   static boolean isId(String text) {
     return ID.matcher(text).matches();
   }
 
-  /// Whether the text survives UTF-8 and back: it has no half of a surrogate pair.
+  /// Returns whether the text has no unpaired surrogate and so can be encoded as UTF-8.
   static boolean isUnicode(String text) {
     for (int i = 0; i < text.length(); i++) {
       if (Character.isSurrogate(text.charAt(i))) {
@@ -49,7 +49,6 @@ final class FormatStrings {
     return text.getBytes(StandardCharsets.UTF_8).length;
   }
 
-  /// Says why an argument is refused, in the one way of this package.
   static void require(boolean holds, String otherwise) {
     if (!holds) {
       throw new IllegalArgumentException(otherwise);

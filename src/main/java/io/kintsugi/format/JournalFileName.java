@@ -4,12 +4,12 @@ import java.util.HexFormat;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
-/// The name of a journal file. A file is written by one process life, by appending, and never
-/// opened for writing again; a name is never given twice, not even where making the file failed.
+/// The name of a journal file. One process instance appends to the file, which is never reopened
+/// for writing. Names are never reused, even if creating the file failed.
 ///
-/// @param life drawn at random by each process life
-/// @param number of the file among those of its life
-/// @param snapshot whether it tells a whole state, not changes
+/// @param instanceId random id of the process instance that wrote the file
+/// @param number sequence number among that instance's files
+/// @param snapshot true if the file holds a full snapshot rather than changes
 public record JournalFileName(long life, long number, boolean snapshot) {
   public static final String DIRECTORY = "journal";
   private static final String SNAPSHOT = ".snapshot";
@@ -17,7 +17,6 @@ public record JournalFileName(long life, long number, boolean snapshot) {
   private static final Pattern NAME =
       Pattern.compile("([0-9a-f]{16})-([0-7][0-9a-f]{15})(\\.snapshot)?");
 
-  /// The name within its folder.
   public String fileName() {
     var hex = HexFormat.of();
     return hex.toHexDigits(life) + "-" + hex.toHexDigits(number) + (snapshot ? SNAPSHOT : "");
@@ -27,7 +26,7 @@ public record JournalFileName(long life, long number, boolean snapshot) {
     return DIRECTORY + "/" + fileName();
   }
 
-  /// Reads a name within the folder; empty if it is no journal's.
+  /// Parses a name without its directory; empty if it is not a journal file name.
   public static Optional<JournalFileName> parse(String fileName) {
     var match = NAME.matcher(fileName);
     if (!match.matches()) {

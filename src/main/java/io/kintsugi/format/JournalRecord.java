@@ -7,16 +7,17 @@ import java.security.MessageDigest;
 import java.util.Arrays;
 import java.util.zip.CRC32C;
 
-/// One record of a journal file: changes of the catalog that were flushed together, or a piece of a
-/// snapshot. Header of 64 bytes, body, trailer of 36; records follow one another without a gap, and
-/// behind the last one there may be zeros.
+/// One record of a journal file: a batch of catalog changes or a part of a snapshot.
 ///
-/// @param life which process life wrote it: the same as in its file's name
-/// @param firstSeq place of its first change in the order of all changes; in a snapshot the seq
-///   whose state it tells
-/// @param lastSeq place of its last change; in a snapshot the number of the piece, from 0
-/// @param entries how many lines the body has
-/// @param body lines of JSON
+/// A record consists of a 64-byte header, the body and a 36-byte trailer (CRC32C and MAC). Records
+/// are contiguous; zeros may follow the last one.
+///
+/// @param instanceId the process instance that wrote it, as in the file name
+/// @param firstSeq sequence number of the first change; for a snapshot, the sequence number it was
+///     taken at
+/// @param lastSeq sequence number of the last change; for a snapshot, the zero-based part number
+/// @param entries the number of entries in the body
+/// @param body JSON lines
 public record JournalRecord(
     Kind kind, long life, long firstSeq, long lastSeq, int entries, String body) {
   public static final int HEADER_BYTES = 64;
@@ -34,11 +35,10 @@ public record JournalRecord(
   private static final int BODY_AT = 44;
   private static final int KEY_AT = 48;
 
-  /// What a record holds.
   public enum Kind {
     CHANGES(1),
     SNAPSHOT_PIECE(2),
-    /// The last record of a snapshot; one without it is not whole.
+    /// The last record of a snapshot. A snapshot without it is incomplete.
     SNAPSHOT_END(3);
 
     private final int code;
@@ -48,38 +48,37 @@ public record JournalRecord(
     }
   }
 
-  /// What was found where a record should begin.
+  /// The result of decoding a record.
   public sealed interface Decoded {
-    /// Whole, and written by one who had the key.
+    /// The record is intact and authentic.
     ///
-    /// @param bytes it takes in its file
+    /// @param bytes its encoded length
     record Ok(JournalRecord record, int bytes) implements Decoded {}
 
-    /// The file ends before the record does: its writing was cut short, or is still under way.
+    /// The file ends inside the record: the write was interrupted or is still in progress.
     record Torn(int missingBytes) implements Decoded {}
 
-    /// Its place is there, but not its end: the writing was cut short.
+    /// The space is allocated but the trailer is still zero: the write was interrupted.
     record Unfinished() implements Decoded {}
 
-    /// Not what anybody with our key wrote; nothing behind it can be found.
+    /// The record is damaged or forged, so its length cannot be used to locate the next one.
     record Bad(String reason) implements Decoded {}
 
-    /// Whole by its checksum, but written with a key or in a format that is not known here.
+    /// The checksum matches, but the key, format version or record kind is unknown.
     record Unknown(String reason) implements Decoded {}
   }
 
   public JournalRecord {
-    FormatStrings.require(FormatStrings.isUnicode(body), "a record's body is well-formed Unicode");
+    FormatStrings.require(FormatStrings.isUnicode(body), "Journal record body must be well-formed Unicode");
     FormatStrings.require(
-        entries >= 0 && firstSeq >= 0 && lastSeq >= 0, "no record counts below zero");
+        entries >= 0 && firstSeq >= 0 && lastSeq >= 0, "Entry count and sequence numbers must not be negative");
     FormatStrings.require(
-        kind != Kind.CHANGES || lastSeq - firstSeq + 1 >= entries, "more changes than places");
+        kind != Kind.CHANGES || lastSeq - firstSeq + 1 >= entries, "Entry count exceeds the sequence range");
   }
 
-  /// The bytes of the record.
   public byte[] encode(ClusterKey key) {
     var text = body.getBytes(StandardCharsets.UTF_8);
-    FormatStrings.require(text.length <= BODY_BYTES_MAX, "a record's body is too long");
+    FormatStrings.require(text.length <= BODY_BYTES_MAX, "Journal record body is too large");
     var bytes = new byte[HEADER_BYTES + text.length + TRAILER_BYTES];
     var out = ByteBuffer.wrap(bytes).putLong(MAGIC).putShort((short) FORMAT);
     out.put((byte) kind.code).position(LIFE_AT);
@@ -91,7 +90,7 @@ public record JournalRecord(
     return bytes;
   }
 
-  /// Reads the record that begins at `offset`; what lies from `end` on is not there yet.
+  /// Decodes the record at `offset`. Only the bytes before `end` are available.
   public static Decoded decode(byte[] source, int offset, int end, KeyRing keys) {
     int there = end - offset;
     if (there < HEADER_BYTES) {
@@ -99,11 +98,11 @@ public record JournalRecord(
     }
     var header = ByteBuffer.wrap(source, offset, HEADER_BYTES).slice();
     if (header.getLong(0) != MAGIC) {
-      return new Decoded.Bad("no record begins here");
+      return new Decoded.Bad("invalid magic number");
     }
     int bodyBytes = header.getInt(BODY_AT);
     if (bodyBytes < 0 || bodyBytes > BODY_BYTES_MAX) {
-      return new Decoded.Bad("no record is " + bodyBytes + " bytes long");
+      return new Decoded.Bad("invalid body length " + bodyBytes);
     }
     int bytes = HEADER_BYTES + bodyBytes + TRAILER_BYTES;
     if (there < bytes) {
@@ -115,12 +114,12 @@ public record JournalRecord(
     }
     if (ByteBuffer.wrap(source, offset, bytes).slice().getInt(sumAt)
         != checksum(source, offset, sumAt)) {
-      return new Decoded.Bad("its checksum is wrong");
+      return new Decoded.Bad("checksum mismatch");
     }
     return authentic(source, offset, bytes, header, keys);
   }
 
-  /// Whether nothing was ever written there: room is made before it is used.
+  /// Returns whether the range is all zeros, as preallocated space is.
   public static boolean isBlank(byte[] source, int from, int to) {
     for (int at = from; at < to; at++) {
       if (source[at] != 0) {
@@ -130,7 +129,8 @@ public record JournalRecord(
     return true;
   }
 
-  /// Where from `offset` on a record may begin, if only in part; else the end.
+  /// Returns the position of the next magic number, including one truncated by the end of the
+  /// array, or the array length if there is none.
   public static int find(byte[] source, int offset) {
     for (int at = offset; at < source.length; at++) {
       int same = 0;
@@ -158,7 +158,7 @@ public record JournalRecord(
     int macAt = bytes - ClusterKey.MAC_BYTES;
     var mac = Arrays.copyOfRange(source, offset + macAt, offset + bytes);
     if (!MessageDigest.isEqual(key.mac(Purpose.JOURNAL, source, offset, macAt), mac)) {
-      return new Decoded.Bad("its MAC is not ours");
+      return new Decoded.Bad("MAC mismatch");
     }
     return parse(source, offset, bytes, header);
   }

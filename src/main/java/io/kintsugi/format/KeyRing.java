@@ -3,12 +3,12 @@ package io.kintsugi.format;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// The cluster keys that a node knows: the one it writes with first, then older ones it still
-/// reads.
+/// The cluster keys known to a node. The first is used for writing; older keys follow and are used
+/// only for reading.
 public record KeyRing(List<ClusterKey> keys) {
   public KeyRing {
     keys = List.copyOf(keys);
-    FormatStrings.require(!keys.isEmpty(), "a key ring holds at least one key");
+    FormatStrings.require(!keys.isEmpty(), "Key ring must contain at least one key");
   }
 
   public static KeyRing of(ClusterKey... keys) {
@@ -19,7 +19,7 @@ public record KeyRing(List<ClusterKey> keys) {
     return keys.getFirst();
   }
 
-  /// The key of this id, or null if it is not known here.
+  /// Returns the key with this id, or null if it is unknown.
   public @Nullable ClusterKey find(int keyId) {
     for (var key : keys) {
       if (key.keyId() == keyId) {

@@ -7,11 +7,10 @@ import java.time.temporal.ChronoUnit;
 import java.util.Arrays;
 import java.util.HexFormat;
 
-/// What an origin bears in its root so that it can be recognised: whose it is, which one, and which
-/// life of it.
+/// The signed file in an origin's root that identifies its cluster, origin id and incarnation.
 ///
-/// The incarnation is 8 random bytes as 16 hexadecimal digits, new each time an origin starts
-/// blank.
+/// The incarnation is 8 random bytes in hexadecimal. A new one is generated whenever an origin is
+/// initialized empty.
 public record OriginMarker(
     String clusterId, String originId, String incarnation, int format, Instant created) {
   public static final String FILE_NAME = "kintsugi-origin.json";
@@ -21,41 +20,38 @@ public record OriginMarker(
   private static final int INCARNATION_CHARS = 16;
   private static final int MAX_ID_BYTES = 255;
 
-  /// What was found where a marker should be.
+  /// The result of decoding a marker file.
   public sealed interface Decoded {
-    /// Written by our cluster. Whether it is the right origin and incarnation, the caller's row
-    /// knows.
+    /// Signed by this cluster. The caller must still compare the origin id and incarnation.
     record Ours(OriginMarker marker) implements Decoded {}
 
-    /// Whole, but of another cluster (nothing proves what it says).
+    /// Well-formed, but names another cluster, so it cannot be authenticated.
     record Foreign(OriginMarker marker) implements Decoded {}
 
-    /// It bears our cluster's id, but our key does not verify it: the key is wrong, or the marker
-    /// forged.
+    /// Names this cluster but an unknown key: the configured key is wrong or the marker is forged.
     record WrongKey(OriginMarker marker) implements Decoded {}
 
     record Unreadable(String reason) implements Decoded {}
   }
 
   public OriginMarker {
-    FormatStrings.require(isId(clusterId) && isId(originId), "an id has 1 to 255 bytes");
+    FormatStrings.require(isId(clusterId) && isId(originId), "Cluster id and origin id must be 1 to 255 bytes");
     FormatStrings.require(
         FormatStrings.isLowerHex(incarnation, INCARNATION_CHARS),
-        "an incarnation has 16 hexadecimal digits");
-    FormatStrings.require(format == FORMAT, "an unknown format of markers");
+        "Incarnation must be 16 hexadecimal digits");
+    FormatStrings.require(format == FORMAT, "Unsupported marker format version");
     created = created.truncatedTo(ChronoUnit.MILLIS);
   }
 
-  /// The bytes of the marker's file.
   public byte[] encode(ClusterKey key) {
     var mac = key.mac(Purpose.MARKER, json(key.keyId()).finish());
     return json(key.keyId()).text("mac", HexFormat.of().formatHex(mac)).finish();
   }
 
-  /// Reads a marker's file on behalf of a cluster.
+  /// Parses and authenticates a marker file.
   public static Decoded decode(byte[] source, String ourClusterId, KeyRing keys) {
     if (source.length > MAX_BYTES) {
-      return new Decoded.Unreadable("a marker has at most " + MAX_BYTES + " bytes");
+      return new Decoded.Unreadable("marker exceeds " + MAX_BYTES + " bytes");
     }
     try {
       return read(source, ourClusterId, keys);
@@ -68,7 +64,7 @@ public record OriginMarker(
       throws CanonicalJsonReader.Malformed {
     var json = new CanonicalJsonReader(source, 0, source.length);
     if (json.number("format") != FORMAT) {
-      throw json.malformed("an unknown format");
+      throw json.malformed("unsupported format version");
     }
     var marker =
         new OriginMarker(
@@ -81,10 +77,10 @@ public record OriginMarker(
     String mac = json.text("mac");
     json.finish();
     FormatStrings.require(
-        FormatStrings.isLowerHex(mac, 2 * ClusterKey.MAC_BYTES), "a MAC has 64 hexadecimal digits");
+        FormatStrings.isLowerHex(mac, 2 * ClusterKey.MAC_BYTES), "MAC must be 64 hexadecimal digits");
     var signed = marker.json(keyId).finish();
     if (!Arrays.equals(marker.json(keyId).text("mac", mac).finish(), source)) {
-      throw json.malformed("not canonical");
+      throw json.malformed("non-canonical JSON");
     }
     if (!marker.clusterId.equals(ourClusterId)) {
       return new Decoded.Foreign(marker);
@@ -93,10 +89,10 @@ public record OriginMarker(
     if (key == null) {
       return new Decoded.WrongKey(marker);
     }
-    // It names the very key that we have: not the key is wrong, but what it sealed has changed.
+    // The key id matches, so a MAC mismatch means altered content rather than a wrong key.
     return key.verifies(Purpose.MARKER, signed, HexFormat.of().parseHex(mac))
         ? new Decoded.Ours(marker)
-        : new Decoded.Unreadable("it is damaged, or forged: its seal does not fit");
+        : new Decoded.Unreadable("MAC mismatch: the marker is damaged or forged");
   }
 
   private CanonicalJsonWriter json(int keyId) {

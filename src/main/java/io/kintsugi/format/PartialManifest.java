@@ -9,8 +9,8 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// All of a manifest that is known before the first byte of data: everything but sums. It already
-/// fixes the footer's length.
+/// The manifest fields that are known before any data is written, which is everything except the
+/// digests. They determine the footer length, so shard headers can be written first.
 public record PartialManifest(
     WriteId writeId,
     String bucket,
@@ -24,52 +24,48 @@ public record PartialManifest(
   public static final int MAX_BUCKET_BYTES = 255;
   public static final int MAX_KEY_BYTES = 1024;
 
-  /// How many headers, and how many pieces of user metadata, a manifest holds at most.
+  /// Maximum number of headers, and separately of user metadata entries.
   public static final int MAX_ENTRIES = 1024;
 
   private static final Instant YEAR_ZERO = Instant.parse("0000-01-01T00:00:00Z");
   private static final Instant YEAR_10000 = Instant.parse("+10000-01-01T00:00:00Z");
 
-  /// The multipart upload that a part belongs to. The completion, in the journal, binds it to a
-  /// version.
+  /// The multipart upload a part belongs to. The journaled completion binds it to a version.
   public record Upload(String id, int part) {
     public static final int MAX_PART = 10_000;
 
     public Upload {
-      FormatStrings.require(FormatStrings.isId(id), "an upload id is 1 to 36 of 0-9 A-Z a-z _ -");
-      FormatStrings.require(part >= 1 && part <= MAX_PART, "a part's number is 1 to 10000");
+      FormatStrings.require(FormatStrings.isId(id), "Upload id must be 1 to 36 characters of 0-9 A-Z a-z _ -");
+      FormatStrings.require(part >= 1 && part <= MAX_PART, "Part number must be 1 to 10000");
     }
   }
 
-  /// Which piece of the object (or of the part) this is. Only the last one of an object knows the
-  /// whole.
+  /// The position of a segment within its object or part.
   public record Segment(int ordinal, long offset, long sizeBytes, boolean last) {
     public Segment {
-      FormatStrings.require(ordinal >= 0 && offset >= 0, "a segment begins in its object");
+      FormatStrings.require(ordinal >= 0 && offset >= 0, "Segment ordinal and offset must not be negative");
       FormatStrings.require(
-          ordinal == 0 ? offset == 0 : offset > 0, "the first segment begins at 0");
-      FormatStrings.require(StripeLayout.isValid(sizeBytes), "a segment has 0 to 2^40 bytes");
-      FormatStrings.require(offset <= Long.MAX_VALUE - sizeBytes, "an object's size has 63 bits");
+          ordinal == 0 ? offset == 0 : offset > 0, "Offset must be 0 for the first segment and positive otherwise");
+      FormatStrings.require(StripeLayout.isValid(sizeBytes), "Segment size must be 0 to 2^40 bytes");
+      FormatStrings.require(offset <= Long.MAX_VALUE - sizeBytes, "Object size exceeds 63 bits");
     }
 
-    /// The only segment of an object.
+    /// Returns the segment of a single-segment object.
     public static Segment only(long sizeBytes) {
       return new Segment(0, 0, sizeBytes, true);
     }
 
-    /// The segment of a part.
     public static Segment ofPart(long sizeBytes) {
       return new Segment(0, 0, sizeBytes, false);
     }
 
-    /// Size of the object, known in the last segment alone.
+    /// Returns the object size if this is the last segment, otherwise null.
     @Nullable Long objectSizeBytes() {
       return last ? (Long) (offset + sizeBytes) : null;
     }
   }
 
-  /// What the writer said about the object: its content type, other headers to be given back, user
-  /// metadata.
+  /// Client-supplied content type, response headers and user metadata.
   public record Attributes(
       @Nullable String contentType,
       SortedMap<String, String> headers,
@@ -89,7 +85,7 @@ public record PartialManifest(
 
     private static SortedMap<String, String> sorted(Map<String, String> entries) {
       FormatStrings.require(
-          entries.size() <= MAX_ENTRIES, "more headers or metadata than a manifest holds");
+          entries.size() <= MAX_ENTRIES, "Too many headers or metadata entries");
       var copy = new TreeMap<String, String>(FormatStrings.BYTE_ORDER);
       entries.forEach((name, value) -> {
         requireUnicode(name);
@@ -103,47 +99,44 @@ public record PartialManifest(
   public PartialManifest {
     requireUnicode(bucket);
     requireUnicode(key);
-    FormatStrings.require(isWithin(bucket, MAX_BUCKET_BYTES), "a bucket's name has 1 to 255 bytes");
-    FormatStrings.require(isWithin(key, MAX_KEY_BYTES), "a key has 1 to 1024 bytes");
+    FormatStrings.require(isWithin(bucket, MAX_BUCKET_BYTES), "Bucket name must be 1 to 255 bytes");
+    FormatStrings.require(isWithin(key, MAX_KEY_BYTES), "Key must be 1 to 1024 bytes");
     FormatStrings.require(
         version == null || FormatStrings.isId(version),
-        "a version id is 1 to 36 of 0-9 A-Z a-z _ -");
+        "Version id must be 1 to 36 characters of 0-9 A-Z a-z _ -");
     FormatStrings.require(
-        (version == null) == (upload != null), "a part has no version, all else has one");
+        (version == null) == (upload != null), "Exactly one of version and upload must be set");
     FormatStrings.require(
-        upload == null || !segment.last(), "no part knows whether it is the last");
+        upload == null || !segment.last(), "A multipart segment cannot be marked as last");
     created = created.truncatedTo(ChronoUnit.MILLIS);
     FormatStrings.require(
-        !created.isBefore(YEAR_ZERO) && created.isBefore(YEAR_10000), "years have four digits");
+        !created.isBefore(YEAR_ZERO) && created.isBefore(YEAR_10000), "Creation year must have four digits");
   }
 
-  /// The same bytes, cut otherwise.
   public PartialManifest as(ErasureGeometry other) {
     return new PartialManifest(
         writeId, bucket, key, version, upload, segment, created, attributes, other);
   }
 
-  /// How the segment is cut.
   public StripeLayout striping() {
     return new StripeLayout(geometry, segment.sizeBytes());
   }
 
-  /// Bytes of the footer that this draft will get, whatever its sums turn out to be.
+  /// Returns the footer length, which does not depend on the digest values.
   public int footerBytes() {
     int bytes =
         SegmentManifest.write(this, null, null, placeholders()).length + ShardFooter.TRAILER_BYTES;
     FormatStrings.require(
-        bytes <= ShardFooter.MAX_BYTES, "key and metadata do not fit in a footer");
+        bytes <= ShardFooter.MAX_BYTES, "Key and metadata do not fit in a shard footer");
     return bytes;
   }
 
-  /// The header of one shard, known before the data. [ShardHeader#withIndex] gives the others
-  /// cheaply.
+  /// Builds the header of one shard. [ShardHeader#withIndex] derives the others more cheaply.
   public ShardHeader header(int index) {
     return ShardHeader.of(writeId, index, striping(), footerBytes());
   }
 
-  /// The manifest, once all is summed up. Digests are in the order of the shards.
+  /// Completes the manifest. `shardSha256` is ordered by shard index.
   public SegmentManifest seal(
       @Nullable String etag, @Nullable String partMd5, List<String> shardSha256) {
     return new SegmentManifest(this, etag, partMd5, shardSha256);
@@ -159,6 +152,6 @@ public record PartialManifest(
 
   private static void requireUnicode(@Nullable String text) {
     FormatStrings.require(
-        text == null || FormatStrings.isUnicode(text), "a text has half of a surrogate pair");
+        text == null || FormatStrings.isUnicode(text), "Text contains an unpaired surrogate");
   }
 }

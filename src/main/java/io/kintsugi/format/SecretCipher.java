@@ -9,9 +9,10 @@ import java.util.HexFormat;
 import javax.crypto.Cipher;
 import javax.crypto.spec.GCMParameterSpec;
 
-/// Secrets under the cluster key: AES-256-GCM with the key that is derived for wrapping, a fresh
-/// nonce each time, and what they are for as associated data, so that none can be put into the
-/// place of another. As text: `w1.<key id>.<base64 of nonce and ciphertext>`.
+/// Encrypts secrets with AES-256-GCM, using a key derived from the cluster key and a random nonce.
+///
+/// The purpose is authenticated as associated data, so one secret cannot be substituted for
+/// another. The text form is `w1.<key id>.<base64 of nonce and ciphertext>`.
 public final class SecretCipher {
   private static final String CIPHER = "AES/GCM/NoPadding";
   private static final String START = "w1.";
@@ -22,7 +23,7 @@ public final class SecretCipher {
 
   private SecretCipher() {}
 
-  /// Wraps with the current key.
+  /// Encrypts with the current key.
   public static String wrap(KeyRing keys, String purpose, byte[] plain) {
     var nonce = new byte[NONCE_BYTES];
     RANDOM.nextBytes(nonce);
@@ -36,28 +37,31 @@ public final class SecretCipher {
           + "."
           + Base64.getEncoder().encodeToString(both);
     } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("this JDK has no " + CIPHER, e);
+      throw new IllegalStateException(CIPHER + " is not available in this JDK", e);
     }
   }
 
-  /// Fails with an [IllegalArgumentException] that tells nothing of what is inside.
+  /// Decrypts a secret.
+  ///
+  /// @throws IllegalArgumentException if the text is malformed, its key is unknown or
+  ///     authentication fails; the message never includes the secret
   public static byte[] unwrap(KeyRing keys, String purpose, String text) {
     int dot = START.length() + ID_CHARS;
     FormatStrings.require(
         text.startsWith(START) && text.length() > dot && text.charAt(dot) == '.',
-        "not a wrapped secret");
+        "Malformed encrypted secret");
     int keyId = HexFormat.fromHexDigits(text, START.length(), dot);
     var key = keys.find(keyId);
     if (key == null) {
-      throw new IllegalArgumentException("wrapped with a key that this node does not have");
+      throw new IllegalArgumentException("Secret was encrypted with a key that this node does not have");
     }
     var both = Base64.getDecoder().decode(text.substring(dot + 1));
-    FormatStrings.require(both.length > NONCE_BYTES, "not a wrapped secret");
+    FormatStrings.require(both.length > NONCE_BYTES, "Malformed encrypted secret");
     try {
       return cipher(Cipher.DECRYPT_MODE, key, purpose, Arrays.copyOf(both, NONCE_BYTES))
           .doFinal(both, NONCE_BYTES, both.length - NONCE_BYTES);
     } catch (GeneralSecurityException e) {
-      throw new IllegalArgumentException("a wrapped secret cannot be opened", e);
+      throw new IllegalArgumentException("Cannot decrypt secret: authentication failed", e);
     }
   }
 

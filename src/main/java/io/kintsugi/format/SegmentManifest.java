@@ -14,10 +14,10 @@ import java.util.Objects;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// What a segment is, told by each of its shards: the object, the piece, and the SHA-256 of every
-/// shard.
+/// The description of a segment stored in the footer of each of its shards: the object, the
+/// segment's position in it and the SHA-256 of every shard.
 ///
-/// `etag` is there in the last segment of an object alone, `partMd5` in a part alone.
+/// `etag` is set only in an object's last segment, and `partMd5` only in a multipart part.
 public record SegmentManifest(
     PartialManifest draft,
     @Nullable String etag,
@@ -39,33 +39,33 @@ public record SegmentManifest(
 
   public SegmentManifest {
     FormatStrings.require(
-        draft.segment().last() == (etag != null), "the last segment, and it alone, has an etag");
+        draft.segment().last() == (etag != null), "ETag must be set in the last segment only");
     FormatStrings.require(
-        etag == null || ETAG.matcher(etag).matches(), "an etag is an MD5 [-parts]");
+        etag == null || ETAG.matcher(etag).matches(), "ETag must be an MD5 with an optional part count");
     FormatStrings.require(
-        (draft.upload() != null) == (partMd5 != null), "a part, and it alone, has a part's MD5");
+        (draft.upload() != null) == (partMd5 != null), "Part MD5 must be set in multipart segments only");
     FormatStrings.require(
-        partMd5 == null || FormatStrings.isLowerHex(partMd5, MD5_CHARS), "an MD5 has 32 digits");
+        partMd5 == null || FormatStrings.isLowerHex(partMd5, MD5_CHARS), "MD5 must be 32 hexadecimal digits");
     shardSha256 = List.copyOf(shardSha256);
-    FormatStrings.require(shardSha256.size() == draft.geometry().n(), "one digest for each shard");
+    FormatStrings.require(shardSha256.size() == draft.geometry().n(), "Expected one digest per shard");
     FormatStrings.require(
         shardSha256.stream().allMatch(sum -> FormatStrings.isLowerHex(sum, SHA256_CHARS)),
-        "a SHA-256 has 64 digits");
+        "SHA-256 must be 64 hexadecimal digits");
   }
 
-  /// Size of the object, known in its last segment alone.
+  /// Returns the object size if this is the last segment, otherwise null.
   public @Nullable Long objectSizeBytes() {
     return draft.segment().objectSizeBytes();
   }
 
-  /// Whether this is the manifest of the segment that a shard's header tells of.
+  /// Returns whether the header has the same write id, geometry and segment size.
   public boolean describes(ShardHeader header) {
     return draft.writeId().equals(header.writeId())
         && draft.geometry().equals(header.geometry())
         && draft.segment().sizeBytes() == header.segmentBytes();
   }
 
-  /// The canonical JSON, padded to the length that its draft already fixed.
+  /// Returns the canonical JSON, padded to the length determined by the draft.
   public byte[] toCanonicalJson() {
     return write(draft, etag, partMd5, shardSha256);
   }
@@ -104,18 +104,18 @@ public record SegmentManifest(
         .finish();
   }
 
-  /// Reads canonical JSON with its padding; whatever differs from it by one byte is malformed.
+  /// Parses padded canonical JSON. Input that does not re-encode to the same bytes is malformed.
   static SegmentManifest read(byte[] source, int offset, int length)
       throws CanonicalJsonReader.Malformed {
     SegmentManifest manifest;
     try {
       manifest = readFields(new CanonicalJsonReader(source, offset, length));
     } catch (IllegalArgumentException | DateTimeException | ArithmeticException e) {
-      throw new CanonicalJsonReader.Malformed("values that no manifest has: " + e.getMessage());
+      throw new CanonicalJsonReader.Malformed("invalid manifest field: " + e.getMessage());
     }
     var canonical = manifest.toCanonicalJson();
     if (!Arrays.equals(source, offset, offset + length, canonical, 0, canonical.length)) {
-      throw new CanonicalJsonReader.Malformed("not canonical");
+      throw new CanonicalJsonReader.Malformed("non-canonical JSON");
     }
     return manifest;
   }
@@ -166,7 +166,7 @@ public record SegmentManifest(
       return null;
     }
     if (id == null || part == null) {
-      throw json.malformed("an upload without a part, or a part without an upload");
+      throw json.malformed("upload and part must be set together");
     }
     return new Upload(id, Math.toIntExact(part));
   }
@@ -184,7 +184,7 @@ public record SegmentManifest(
       throws CanonicalJsonReader.Malformed {
     Long objectSize = json.nullableNumber("object_size");
     if (!Objects.equals(objectSize, segment.objectSizeBytes())) {
-      throw json.malformed("an object's size that is not its segments'");
+      throw json.malformed("object size does not match the segment");
     }
   }
 }

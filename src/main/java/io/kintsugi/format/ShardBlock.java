@@ -3,8 +3,8 @@ package io.kintsugi.format;
 import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
 
-/// One block of a shard: a head of 64 bytes that says whose bytes follow, and the payload, under
-/// one checksum.
+/// Encodes and verifies the blocks of a shard. A block is a 64-byte header that identifies its
+/// write, shard and position, followed by the payload. One CRC32C covers both.
 public final class ShardBlock {
   private static final int MAGIC = 0x4B54424B; // KTBK
   private static final int MAGIC_AT = 4;
@@ -18,7 +18,7 @@ public final class ShardBlock {
 
   private ShardBlock() {}
 
-  /// What the bytes of a block turned out to be. All but [#GOOD] must not be served.
+  /// The result of verifying a block. Only [#GOOD] blocks may be served.
   public enum Verdict {
     GOOD,
     BAD_MAGIC,
@@ -31,7 +31,7 @@ public final class ShardBlock {
     BAD_UNNAMED
   }
 
-  /// Writes the head at an offset, in front of the payload that already stands 64 bytes further.
+  /// Writes the block header at `offset`. The payload must already be at `offset + 64`.
   public static void encodeHead(
       byte[] buffer,
       int offset,
@@ -47,9 +47,9 @@ public final class ShardBlock {
         offset, checksum(ByteBuffer.wrap(buffer, offset, StripeLayout.HEAD_BYTES + payloadBytes)));
   }
 
-  /// Writes the head at the beginning of a block whose payload is still being made.
+  /// Writes the header of a block whose payload is not available yet.
   ///
-  /// @return the checksum so far: it is to be given the payload, and then to [#seal]
+  /// @return the running checksum; update it with the payload and pass it to [#seal]
   public static CRC32C begin(byte[] block, ShardHeader header, int blockNumber) {
     int payloadBytes = header.striping().cellBytes(blockNumber);
     putFields(
@@ -65,7 +65,7 @@ public final class ShardBlock {
     return sum;
   }
 
-  /// Ends what [#begin] began.
+  /// Stores the final checksum in a block started with [#begin].
   public static void seal(byte[] block, CRC32C sum) {
     ByteBuffer.wrap(block).putInt((int) sum.getValue());
   }
@@ -84,7 +84,7 @@ public final class ShardBlock {
     head.putLong(0).putLong(0).putLong(0);
   }
 
-  /// Judges a block of `length` bytes at an offset against what must lie there.
+  /// Verifies a block's checksum and compares its header with the expected values.
   public static Verdict verify(
       byte[] buffer,
       int offset,
@@ -136,13 +136,13 @@ public final class ShardBlock {
     return unnamedAreZero(head) ? Verdict.GOOD : Verdict.BAD_UNNAMED;
   }
 
-  /// Judges a block of the shard that a header describes.
+  /// Verifies a block of the shard described by `header`.
   public static Verdict verify(
       byte[] buffer, int offset, int length, ShardHeader header, int blockNumber) {
     return verify(ByteBuffer.wrap(buffer, offset, length), header, blockNumber);
   }
 
-  /// The same of what remains in a buffer, which is left as it is.
+  /// Verifies the buffer's remaining bytes without changing its position.
   public static Verdict verify(ByteBuffer block, ShardHeader header, int blockNumber) {
     int payload = header.striping().cellBytes(blockNumber);
     return verify(

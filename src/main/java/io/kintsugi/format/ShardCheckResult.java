@@ -3,16 +3,16 @@ package io.kintsugi.format;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What a check of one shard found.
+/// The result of checking one shard.
 ///
-/// @param faults the first faults, in the order of the file; `faultCount` counts all
-/// @param header as read, if it is sound
-/// @param manifest as read, if the footer is sound and its MAC good
-/// @param footerSha256 of the footer as read, to be compared with the catalog's
-/// @param blocksSound every block was read and is good, whatever header and footer are; never true
-///   of a normal check of a shard that has blocks
-/// @param footerMissing the file ends before its footer begins
-/// @param shardSha256 of header and blocks, of a forensic check that reached the end
+/// @param defects the first defects, in file order; `defectCount` is the total
+/// @param header the header that was read, if intact
+/// @param manifest the manifest that was read, if the footer is intact and authentic
+/// @param footerSha256 digest of the footer as read, for comparison with the catalog
+/// @param shardSha256 digest of header and blocks, if a forensic check reached the end
+/// @param blocksIntact true if every block was read and verified, regardless of header and footer;
+///     false after a normal check of a non-empty shard
+/// @param footerMissing true if the file ends before the footer starts
 public record ShardCheckResult(
     ShardCheckStatus verdict,
     ShardChecker.Depth depth,
@@ -28,15 +28,14 @@ public record ShardCheckResult(
     faults = List.copyOf(faults);
   }
 
-  /// Whether header or footer alone are damaged, so that they can be mended without rebuilding a
-  /// block.
+  /// Returns whether only the header or footer is damaged, so no block needs reconstruction.
   public boolean manifestOnly() {
     return verdict == ShardCheckStatus.CORRUPT
         && blocksSound
         && faults.stream().allMatch(fault -> fault.reason().isOfManifest());
   }
 
-  /// The first fault in words, or null if there is none.
+  /// Describes the first defect, or returns null if there is none.
   public @Nullable String detail() {
     if (faults.isEmpty()) {
       return null;
@@ -47,7 +46,7 @@ public record ShardCheckResult(
     return first.reason().inWords() + " at " + first.offset() + where + more;
   }
 
-  /// Whether a deeper check could find that this is not damage but another write's sound shard.
+  /// Returns whether a deeper check might classify this as an intact shard of another write.
   public boolean mayBeStale() {
     return verdict == ShardCheckStatus.CORRUPT
         && !depth.readsBlocks()

@@ -2,27 +2,27 @@ package io.kintsugi.format;
 
 import java.util.Set;
 
-/// What is known of one shard by evidence. Only [#MISSING], [#CORRUPT] and [#STALE] are grounds for
+/// The state of a shard as determined by a check. Only [#MISSING], [#CORRUPT] and [#STALE] justify
 /// a repair.
 public enum ShardCheckStatus {
-  /// All that was looked at is right; how much that is, the depth of the check says.
+  /// No defect was found at the depth that was checked.
   HEALTHY,
-  /// The name is not there, on an origin that was seen to be ours after the failed open.
+  /// The file does not exist, and the origin's marker was verified after the failed open.
   MISSING,
-  /// It was read, and it is wrong.
+  /// The shard was read and failed verification.
   CORRUPT,
-  /// A sound shard through and through, of another write.
+  /// The shard is fully intact but belongs to another write.
   STALE,
-  /// It could not be read: no evidence at all.
+  /// The shard could not be read, so nothing is known about it.
   UNREACHABLE,
-  /// It was read, but its judge lacks the key or knows only older formats. Never healthy, never
-  /// damage.
+  /// The shard uses an unknown key or a newer format. It counts as neither healthy nor damaged.
   UNKNOWN;
 
-  /// Decides from all that was found wrong with bytes that were read.
+  /// Derives the status from the defects found.
   ///
-  /// Damage weighs most: a bad checksum is bad under any key. Then what cannot be judged, then
-  /// whose it is. Staleness asks for every block, so a lesser look calls another's shard corrupt.
+  /// Damage takes precedence because checksums do not depend on the key. Unverifiable content comes
+  /// next, then identity. [#STALE] requires that all blocks were read; a shallower check reports
+  /// another write's shard as corrupt.
   public static ShardCheckStatus of(Set<ShardDefect.Reason> reasons, ShardChecker.Depth depth) {
     boolean damaged = false;
     boolean unjudged = false;
@@ -45,8 +45,8 @@ public enum ShardCheckStatus {
     return reasons.contains(ShardDefect.Reason.OTHER_INDEX) ? CORRUPT : HEALTHY;
   }
 
-  /// Decides about a name that does not exist: it is missing only if the origin's marker was
-  /// verified after the failed open.
+  /// Classifies a file that was not found. Unless the origin's marker was verified afterwards, the
+  /// whole disk may be gone, so the shard is only unreachable.
   public static ShardCheckStatus ofAbsentName(boolean markerVerifiedAfterwards) {
     return markerVerifiedAfterwards ? MISSING : UNREACHABLE;
   }

@@ -7,17 +7,15 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// Checks the file of one shard without holding it: it says which bytes it wants next and judges
-/// them as they come.
+/// Verifies one shard file incrementally and without doing I/O.
 ///
-/// Wants rise by offset and none is longer than [#MAX_WANT_BYTES], so one buffer serves all: `for
-/// (var want = checker.next(); want != null; want = checker.next()) checker.accept(buffer, 0,
-/// readFully(want))`. Who has the bytes as a stream uses [StreamingShardChecker]. One instance
-/// checks one shard.
+/// The caller reads each range returned by [#nextRange], passes the bytes to [#accept] and finally
+/// calls [#result]. Ranges ascend and never exceed [#MAX_READ_BYTES], so one buffer suffices. Use
+/// [StreamingShardChecker] if the bytes arrive as a stream.
 public final class ShardChecker {
   public static final int MAX_WANT_BYTES = StripeLayout.BLOCK_BYTES;
 
-  /// How many faults a report lists; beyond, they are only counted.
+  /// Defects beyond this number are counted but not listed.
   public static final int MAX_FAULTS = 256;
 
   private final Depth depth;
@@ -38,13 +36,13 @@ public final class ShardChecker {
   private @Nullable ShardDigest digest;
   private @Nullable String shardSha256;
 
-  /// How much is read. Quick, which reads no byte of a shard, is a matter of names and sizes.
+  /// How much of the shard is read. Quick scans compare only names and sizes and need no checker.
   public enum Depth {
     /// Header and footer.
     NORMAL,
     /// Also every block.
     DEEP,
-    /// Also the SHA-256 of the whole against the manifest.
+    /// Also compares the shard's SHA-256 with the manifest.
     FORENSIC;
 
     public boolean readsBlocks() {
@@ -59,26 +57,24 @@ public final class ShardChecker {
     DONE
   }
 
-  /// Bytes that are wanted of the file. The file may end before them.
+  /// A range of the file to read. It may extend past the end of the file.
   public record Want(long offset, int length) {}
 
-  /// What should be there: whose shard, and, if the catalog was asked, its whole header.
+  /// The identity the shard should have and, if known from the catalog, its full header.
   public record Expected(WriteId writeId, int index, @Nullable ShardHeader header) {
-    /// All that a name tells.
     public static Expected of(StoragePaths.ShardName name) {
       return new Expected(name.writeId(), name.index(), null);
     }
 
-    /// All that the catalog's rows tell.
     public static Expected of(ShardHeader header) {
       return new Expected(header.writeId(), header.index(), header);
     }
 
-    /// The same shard, with the header that a sound footer of its write tells; unchanged if the
-    /// footer is not.
+    /// Derives the expected header from an intact footer of the same write; otherwise returns this
+    /// instance.
     ///
-    /// So the blocks under a broken header can be judged without the catalog
-    /// ([ShardFooter#lengthByTrailer] finds the footer).
+    /// This allows checking blocks behind a damaged header without the catalog.
+    /// [ShardFooter#lengthFromTrailer] locates the footer.
     public Expected learn(byte[] footer, KeyRing keys) {
       if (ShardFooter.decode(footer, keys) instanceof ShardFooter.Decoded.Ok(var manifest)
           && manifest.draft().writeId().equals(writeId)
@@ -96,7 +92,7 @@ public final class ShardChecker {
     this.fileBytes = fileBytes;
   }
 
-  /// The bytes wanted next, or null if all is judged. Asking twice gives the same answer.
+  /// Returns the next range to read, or null if the check is complete. Idempotent.
   public @Nullable Want next() {
     var shard = layout;
     if (step == Step.HEADER) {
@@ -111,17 +107,17 @@ public final class ShardChecker {
         : new Want(striping.footerOffset(), shard.footerBytes());
   }
 
-  /// Takes the bytes of [#next]; fewer than wanted mean that the file ends there.
+  /// Checks the bytes of the current range. Passing fewer bytes signals the end of the file.
   public void accept(byte[] source, int offset, int length) {
     accept(ByteBuffer.wrap(source, offset, length));
   }
 
-  /// The same of what remains in a buffer; a block is judged where it lies.
+  /// Checks the buffer's remaining bytes as the current range. Blocks are not copied.
   public void accept(ByteBuffer source) {
     int length = source.remaining();
     var want = next();
     if (want == null || length > want.length()) {
-      throw new IllegalStateException("nobody wanted so many bytes");
+      throw new IllegalStateException("Received more bytes than requested");
     }
     switch (step) {
       case HEADER -> {
@@ -133,7 +129,7 @@ public final class ShardChecker {
         var tail = inArray(source);
         judgeFooter(want, tail.array(), tail.arrayOffset(), length);
       }
-      case DONE -> throw new IllegalStateException("the check is over");
+      case DONE -> throw new IllegalStateException("Shard check is already complete");
     }
   }
 
@@ -143,10 +139,10 @@ public final class ShardChecker {
         : ByteBuffer.allocate(source.remaining()).put(source.duplicate()).flip();
   }
 
-  /// What was found, once [#next] has nothing left to want.
+  /// Returns the result. [#nextRange] must have returned null.
   public ShardCheckResult report() {
     if (next() != null) {
-      throw new IllegalStateException("the check is not over");
+      throw new IllegalStateException("Shard check is not complete");
     }
     return new ShardCheckResult(
         ShardCheckStatus.of(reasons, depth),
@@ -183,8 +179,7 @@ public final class ShardChecker {
     if (length < StripeLayout.FILE_HEADER_BYTES) {
       fault(ShardDefect.Reason.TRUNCATED, length);
     }
-    // Without a header of its own the row's will do: which blocks are still good decides how it is
-    // mended.
+    // Fall back to the catalog's header: the repair method depends on which blocks are intact.
     layout = found != null ? found : expected.header();
     var shard = layout;
     if (shard == null || reasons.contains(ShardDefect.Reason.HEADER_FORMAT_UNKNOWN)) {
@@ -288,7 +283,7 @@ public final class ShardChecker {
   private ShardHeader layout() {
     var shard = layout;
     if (shard == null) {
-      throw new IllegalStateException("no block or footer is judged without a layout");
+      throw new IllegalStateException("Cannot check blocks or footer without a header");
     }
     return shard;
   }

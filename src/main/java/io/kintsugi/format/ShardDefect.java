@@ -2,49 +2,47 @@ package io.kintsugi.format;
 
 import java.util.Locale;
 
-/// One thing that is wrong with a shard that was read: why, at which offset of the file, and in
-/// which block (or [#NO_BLOCK]).
+/// A defect found in a shard, with its file offset and block number (or [#NO_BLOCK]).
 public record ShardDefect(Reason reason, long offset, int block) {
   public static final int NO_BLOCK = -1;
 
-  /// What a reason is evidence of.
+  /// Groups reasons by their effect on the [ShardCheckStatus].
   public enum Kind {
     DAMAGE,
     IDENTITY,
     UNJUDGED
   }
 
-  /// Why.
   public enum Reason {
-    /// The file ends before what should stand at the offset.
+    /// The file ends prematurely.
     TRUNCATED(Kind.DAMAGE),
-    /// The file has not the size that its header, or the row, tells.
+    /// The file size differs from that implied by the header or the catalog.
     WRONG_SIZE(Kind.DAMAGE),
     HEADER_MAGIC(Kind.DAMAGE),
     HEADER_CHECKSUM(Kind.DAMAGE),
     HEADER_FIELDS(Kind.DAMAGE),
-    /// The zeros between header and first block are not all zero.
+    /// The padding between the header and the first block is not all zeros.
     HEADER_PADDING(Kind.DAMAGE),
-    /// The right write and index, but another geometry or length than expected.
+    /// Write id and index match, but the geometry or a length does not.
     HEADER_MISMATCH(Kind.DAMAGE),
     HEADER_FORMAT_UNKNOWN(Kind.UNJUDGED),
     BLOCK_MAGIC(Kind.DAMAGE),
     BLOCK_CHECKSUM(Kind.DAMAGE),
-    /// A sound block that belongs elsewhere.
+    /// An intact block that belongs to another shard or position.
     BLOCK_MISPLACED(Kind.DAMAGE),
     BLOCK_FIELDS(Kind.DAMAGE),
     FOOTER_CHECKSUM(Kind.DAMAGE),
     FOOTER_MAC(Kind.DAMAGE),
     FOOTER_MALFORMED(Kind.DAMAGE),
-    /// A sound footer of another write, or of another geometry or length.
+    /// An intact footer with a different write id, geometry or segment size.
     FOOTER_MISMATCH(Kind.DAMAGE),
     FOOTER_KEY_UNKNOWN(Kind.UNJUDGED),
     FOOTER_FORMAT_UNKNOWN(Kind.UNJUDGED),
-    /// The shard's SHA-256 is not what the manifest says of this index.
+    /// The shard's SHA-256 differs from the one in the manifest.
     DIGEST_MISMATCH(Kind.DAMAGE),
-    /// The header is another write's.
+    /// The header belongs to another write.
     OTHER_WRITE(Kind.IDENTITY),
-    /// The header is of the right write but of another index.
+    /// The header belongs to another shard of the same write.
     OTHER_INDEX(Kind.IDENTITY);
 
     private final Kind kind;
@@ -57,7 +55,7 @@ public record ShardDefect(Reason reason, long offset, int block) {
       return kind;
     }
 
-    /// Whether this can be mended by writing header and footer anew, if all blocks are sound.
+    /// Returns whether rewriting header and footer fixes this, provided all blocks are intact.
     boolean isOfManifest() {
       return switch (this) {
         case TRUNCATED, WRONG_SIZE -> true;
@@ -85,14 +83,13 @@ public record ShardDefect(Reason reason, long offset, int block) {
     };
   }
 
-  /// The reason of a block that is not good.
   static Reason ofBlock(ShardBlock.Verdict verdict) {
     return switch (verdict) {
       case BAD_MAGIC -> Reason.BLOCK_MAGIC;
       case BAD_CHECKSUM -> Reason.BLOCK_CHECKSUM;
       case WRONG_WRITE, WRONG_INDEX, WRONG_GEOMETRY, WRONG_NUMBER -> Reason.BLOCK_MISPLACED;
       case WRONG_LENGTH, BAD_UNNAMED -> Reason.BLOCK_FIELDS;
-      case GOOD -> throw new IllegalArgumentException("a good block is no fault");
+      case GOOD -> throw new IllegalArgumentException("An intact block has no defect reason");
     };
   }
 }

@@ -5,8 +5,8 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 
-/// The running SHA-256 of one shard: its 128 header bytes, then its blocks, never padding and never
-/// the footer.
+/// Computes the SHA-256 of a shard over its 128-byte header and its blocks, excluding padding and
+/// footer.
 public final class ShardDigest {
   private final MessageDigest sha256 = newSha256();
 
@@ -14,27 +14,26 @@ public final class ShardDigest {
     sha256.update(header.encode());
   }
 
-  /// Adds the next block (or blocks): head and payload.
+  /// Adds the next blocks, including their headers.
   public void update(byte[] source, int offset, int length) {
     sha256.update(source, offset, length);
   }
 
-  /// The same of what remains in a buffer, which is left as it is.
+  /// Adds the buffer's remaining bytes without changing its position.
   void update(ByteBuffer source) {
     sha256.update(source.duplicate());
   }
 
-  /// Ends the sum: 64 lower-case hexadecimal digits. The digest is then spent.
+  /// Returns the digest as 64 lower-case hexadecimal digits. Call only once.
   public String finish() {
     return HexFormat.of().formatHex(sha256.digest());
   }
 
-  /// SHA-256 of a footer, as the catalog keeps it.
+  /// Returns the SHA-256 of a footer, as stored in the catalog.
   public static String ofFooter(byte[] footer) {
     return ofFooter(footer, 0, footer.length);
   }
 
-  /// The same of a footer that lies among other bytes.
   public static String ofFooter(byte[] source, int offset, int length) {
     var sha256 = newSha256();
     sha256.update(source, offset, length);
@@ -45,7 +44,7 @@ public final class ShardDigest {
     try {
       return MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("this JDK has no SHA-256", e);
+      throw new IllegalStateException("SHA-256 is not available in this JDK", e);
     }
   }
 }

@@ -7,41 +7,40 @@ import java.util.Arrays;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
-/// The end of a shard, byte-identical on all shards of a write: manifest, lengths, key id,
-/// checksum, MAC.
+/// Encodes and decodes the shard footer: the manifest followed by a trailer that authenticates it.
+/// All shards of a write have identical footers.
 public final class ShardFooter {
-  /// JSON bytes, blocks, key id, checksum, MAC.
+  /// JSON length, block count, key id, CRC32C and MAC.
   public static final int TRAILER_BYTES = 4 * Integer.BYTES + ClusterKey.MAC_BYTES;
 
-  /// No footer is longer: it always fits where a block does.
+  /// A footer always fits in a block-sized buffer.
   public static final int MAX_BYTES = StripeLayout.BLOCK_BYTES;
 
   private ShardFooter() {}
 
-  /// What was found where a footer should be.
+  /// The result of decoding a footer.
   public sealed interface Decoded {
-    /// Whole, and written by one who had the key.
+    /// The footer is intact and authentic.
     record Ok(SegmentManifest manifest) implements Decoded {}
 
     record BadChecksum() implements Decoded {}
 
     record BadMac() implements Decoded {}
 
-    /// Whole by its checksum, but written with a key that is not known here: no damage, and no
-    /// evidence of health.
+    /// The checksum matches but the key is unknown. This indicates neither damage nor health.
     record UnknownKey(int keyId) implements Decoded {}
 
-    /// Whole and ours, but of a later format: no damage either.
+    /// The footer is authentic but uses a newer format. This is not damage.
     record UnknownFormat() implements Decoded {}
 
     record Malformed(String reason) implements Decoded {}
   }
 
-  /// The bytes of the footer, as many as the draft of the manifest said.
+  /// Encodes a footer of exactly [PartialManifest#footerBytes] bytes.
   public static byte[] encode(SegmentManifest manifest, ClusterKey key) {
     var json = manifest.toCanonicalJson();
     FormatStrings.require(
-        json.length + TRAILER_BYTES <= MAX_BYTES, "the manifest fits in no footer");
+        json.length + TRAILER_BYTES <= MAX_BYTES, "Manifest does not fit in a shard footer");
     var bytes = new byte[json.length + TRAILER_BYTES];
     var footer = ByteBuffer.wrap(bytes).put(json).putInt(json.length);
     footer.putInt(manifest.draft().striping().stripes()).putInt(key.keyId());
@@ -54,14 +53,14 @@ public final class ShardFooter {
     return decode(footer, 0, footer.length, keys);
   }
 
-  /// Whether a footer is whole and was written by one who had the key, whatever its manifest says:
-  /// for who knows the digest of the very footer that was committed.
+  /// Verifies checksum and MAC without parsing the manifest. This suffices for callers that also
+  /// compare the footer's digest with the committed one.
   public static boolean isSealed(byte[] source, int offset, int length, KeyRing keys) {
     return objection(source, offset, length, keys) == null;
   }
 
-  /// Reads a footer of exactly so many bytes. First the checksum, then the key, then the MAC, and
-  /// only then the JSON.
+  /// Decodes a footer of exactly `length` bytes. The JSON is parsed only after checksum, key and
+  /// MAC have been verified.
   public static Decoded decode(byte[] source, int offset, int length, KeyRing keys) {
     var objection = objection(source, offset, length, keys);
     if (objection != null) {
@@ -74,7 +73,7 @@ public final class ShardFooter {
 
   private static @Nullable Decoded objection(byte[] source, int offset, int length, KeyRing keys) {
     if (length <= TRAILER_BYTES || length > MAX_BYTES) {
-      return new Decoded.Malformed("no footer has " + length + " bytes");
+      return new Decoded.Malformed("invalid footer length " + length);
     }
     int jsonBytes = length - TRAILER_BYTES;
     var trailer = ByteBuffer.wrap(source, offset + jsonBytes, TRAILER_BYTES).slice();
@@ -92,10 +91,10 @@ public final class ShardFooter {
     }
     return trailer.getInt(0) == jsonBytes
         ? null
-        : new Decoded.Malformed("the manifest has another length");
+        : new Decoded.Malformed("manifest length mismatch");
   }
 
-  /// How long the footer is whose last [#TRAILER_BYTES] bytes are these; -1 if no footer ends so.
+  /// Returns the footer length given its last [#TRAILER_BYTES] bytes, or -1 if they are invalid.
   public static int lengthByTrailer(byte[] trailer) {
     int jsonBytes = trailer.length == TRAILER_BYTES ? ByteBuffer.wrap(trailer).getInt() : -1;
     return jsonBytes > 0 && jsonBytes <= MAX_BYTES - TRAILER_BYTES ? jsonBytes + TRAILER_BYTES : -1;
@@ -106,7 +105,7 @@ public final class ShardFooter {
       var manifest = SegmentManifest.read(source, offset, jsonBytes);
       return manifest.draft().striping().stripes() == blocks
           ? new Decoded.Ok(manifest)
-          : new Decoded.Malformed("another number of blocks");
+          : new Decoded.Malformed("block count mismatch");
     } catch (CanonicalJsonReader.UnknownFormat e) {
       return new Decoded.UnknownFormat();
     } catch (CanonicalJsonReader.Malformed e) {

@@ -5,7 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.zip.CRC32C;
 
-/// The first 128 bytes of a shard: whose it is, and how long everything after it is.
+/// The first 128 bytes of a shard: its identity and the lengths of its blocks and footer.
 public record ShardHeader(
     WriteId writeId,
     int index,
@@ -29,18 +29,17 @@ public record ShardHeader(
         isConsistent(index, new ErasureGeometry(k, m), segmentBytes)
             && agrees(new StripeLayout(new ErasureGeometry(k, m), segmentBytes), blocks, lastCell)
             && isFooterLength(footerBytes),
-        "the fields of a shard header contradict each other");
+        "Inconsistent shard header fields");
   }
 
-  /// What was found where a header should be.
+  /// The result of decoding a header.
   public sealed interface Decoded {
     record Ok(ShardHeader header) implements Decoded {}
 
     record Bad(Problem problem) implements Decoded {}
   }
 
-  /// Why bytes are no header of ours. [#UNKNOWN_FORMAT] alone is no damage: a later format wrote
-  /// them.
+  /// Why decoding failed. All values except [#UNKNOWN_FORMAT] indicate damage.
   public enum Problem {
     TOO_SHORT,
     BAD_MAGIC,
@@ -49,7 +48,6 @@ public record ShardHeader(
     BAD_FIELDS
   }
 
-  /// The header of one shard of a striped segment.
   public static ShardHeader of(WriteId writeId, int index, StripeLayout striping, int footerBytes) {
     return new ShardHeader(
         writeId,
@@ -70,22 +68,21 @@ public record ShardHeader(
     return new StripeLayout(geometry(), segmentBytes);
   }
 
-  /// Bytes of the whole shard as a file.
+  /// Returns the size of the complete shard file.
   public long fileBytes() {
     return striping().shardFileBytes(footerBytes);
   }
 
-  /// The header of another shard of the same write.
+  /// Returns the header of another shard of the same write.
   public ShardHeader withIndex(int otherIndex) {
     return new ShardHeader(writeId, otherIndex, k, m, segmentBytes, blocks, lastCell, footerBytes);
   }
 
-  /// The 128 bytes.
   public byte[] encode() {
     return encodeInto(new byte[BYTES]);
   }
 
-  /// The 4096 bytes that a file begins with: the header, then zeros.
+  /// Returns the first 4096 bytes of a shard file: the header followed by zeros.
   public byte[] encodeFileHead() {
     return encodeInto(new byte[StripeLayout.FILE_HEADER_BYTES]);
   }
@@ -100,7 +97,7 @@ public record ShardHeader(
     return target;
   }
 
-  /// Reads 128 bytes. Those after them, up to 4096 in a file, are [#firstNonZero]'s.
+  /// Decodes 128 bytes. The padding after them is not checked.
   public static Decoded decode(byte[] source, int offset) {
     if (source.length - offset < BYTES) {
       return new Decoded.Bad(Problem.TOO_SHORT);
@@ -142,7 +139,8 @@ public record ShardHeader(
         new ShardHeader(id, index, k, m, segmentBytes, blocks, lastCell, footerBytes));
   }
 
-  /// Where, from an offset on, the first byte lies that is not zero; -1 if all (at most 4096) are.
+  /// Returns the position of the first non-zero byte relative to `offset`, or -1. `length` is at
+  /// most 4096.
   static int firstNonZero(byte[] source, int offset, int length) {
     return Arrays.mismatch(source, offset, offset + length, ZEROS, 0, length);
   }

@@ -4,31 +4,30 @@ import java.util.HexFormat;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
-/// Where things lie in an origin, as paths with `/` relative to its root.
+/// Builds and parses shard paths. Paths are relative to the origin root and use `/`.
 public final class StoragePaths {
   public static final String OBJECTS = "objects";
   public static final int LEAVES = 4096;
 
   private static final Pattern LEAF = Pattern.compile("[0-9a-f]{3}");
 
-  /// Two ids, the two digits of an index, and a dot on either side of them.
+  /// The length of `<write id>.<two-digit index>.<attempt id>`.
   private static final int FILE_NAME_CHARS = 2 * WriteId.TEXT_CHARS + 4;
 
   private StoragePaths() {}
 
-  /// One shard's name: whose it is, and which attempt wrote it. A name is written once.
+  /// The name of a shard file. It includes the attempt id, so no name is ever written twice.
   public record ShardName(WriteId writeId, int index, WriteId attemptId) {
     public ShardName {
       FormatStrings.require(
           index >= 0 && index < ErasureGeometry.MAX_K + ErasureGeometry.MAX_M,
-          "no such shard index");
+          "Shard index out of range");
     }
 
     public String leaf() {
       return StoragePaths.leaf(writeId);
     }
 
-    /// The name within its leaf.
     public String fileName() {
       return writeId
           + "."
@@ -48,15 +47,15 @@ public final class StoragePaths {
     }
   }
 
-  /// The leaf of a write: three hexadecimal digits, the same for all its shards; 256 neighbours
-  /// share one.
+  /// Returns the partition of a write as three hexadecimal digits. All its shards use the same one,
+  /// as do runs of 256 consecutive writes.
   public static String leaf(WriteId writeId) {
     return leaf((int) (writeId.session() + (writeId.counter() >>> 8)) & (LEAVES - 1));
   }
 
-  /// The name of a leaf by its number, 0 to 4095.
+  /// Formats a partition number from 0 to 4095.
   public static String leaf(int number) {
-    FormatStrings.require(number >= 0 && number < LEAVES, "no such leaf");
+    FormatStrings.require(number >= 0 && number < LEAVES, "Partition number out of range");
     return HexFormat.of().toHexDigits(number, 3);
   }
 
@@ -64,17 +63,15 @@ public final class StoragePaths {
     return LEAF.matcher(name).matches();
   }
 
-  /// The folder of a leaf.
   public static String leafPath(String leaf) {
     return OBJECTS + "/" + leaf;
   }
 
-  /// The path of a shard.
   public static String shard(WriteId writeId, int index, WriteId attemptId) {
     return new ShardName(writeId, index, attemptId).path();
   }
 
-  /// Reads a path; empty if it is no shard's, or lies in a leaf that is not its own.
+  /// Parses a path; empty if it is not a shard path or is in the wrong partition.
   public static Optional<ShardName> parse(String path) {
     int slash = path.lastIndexOf('/');
     if (slash < 0) {
@@ -87,7 +84,7 @@ public final class StoragePaths {
         });
   }
 
-  /// Reads a name within a leaf; empty if it is no shard's.
+  /// Parses a name without its directory; empty if it is not a shard name.
   public static Optional<ShardName> parseFileName(String name) {
     int dot = WriteId.TEXT_CHARS;
     if (name.length() != FILE_NAME_CHARS

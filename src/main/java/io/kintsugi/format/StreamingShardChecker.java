@@ -1,7 +1,6 @@
 package io.kintsugi.format;
 
-/// Feeds a [ShardChecker] from bytes that come in order and in pieces of any size. It holds one
-/// block at most.
+/// Feeds a [ShardChecker] from sequential chunks of any size, buffering at most one block.
 public final class StreamingShardChecker {
   private final ShardChecker checker;
   private final byte[] scratch = new byte[ShardChecker.MAX_WANT_BYTES];
@@ -12,8 +11,8 @@ public final class StreamingShardChecker {
     this.checker = checker;
   }
 
-  /// Takes the next bytes of the file, from its first byte on. Bytes that nobody wants are passed
-  /// over.
+  /// Consumes the next bytes of the file, starting at offset 0. Bytes the checker does not need are
+  /// skipped.
   public void feed(byte[] source, int offset, int length) {
     int at = offset;
     int end = offset + length;
@@ -39,7 +38,7 @@ public final class StreamingShardChecker {
     }
   }
 
-  /// The file is at its end: what is held is all there is.
+  /// Signals the end of the file and returns the result.
   public ShardCheckResult finish() {
     for (var want = checker.next(); want != null; want = checker.next()) {
       hand();

@@ -1,35 +1,34 @@
 package io.kintsugi.format;
 
-/// The arithmetic of one segment: where each of its bytes lies in which stripe, shard and block.
+/// Maps the bytes of a segment to stripes, shards and blocks.
 ///
-/// Stripe s is the next min(k * 262,080, rest) bytes; data shard i holds its bytes `[i * cell, (i +
-/// 1)
-/// * cell)`.
+/// Each stripe holds the next k * 262,080 bytes of the segment; the last may be shorter. A stripe
+/// is divided into k equal cells, and cell i is the payload of one block of data shard i.
 public record StripeLayout(ErasureGeometry geometry, long segmentBytes) {
   public static final int HEAD_BYTES = 64;
   public static final int BLOCK_BYTES = 262_144;
   public static final int PAYLOAD_BYTES = BLOCK_BYTES - HEAD_BYTES;
 
-  /// Header and zeros before the first block of a shard in a file or an S3 object.
+  /// Size of the shard header plus its padding in a file or S3 object.
   public static final int FILE_HEADER_BYTES = 4096;
 
-  /// No segment is longer; it bounds what a header can make a reader do.
+  /// Also bounds the work that a malformed header can cause.
   public static final long MAX_SEGMENT_BYTES = 1L << 40;
 
   public StripeLayout {
-    FormatStrings.require(isValid(segmentBytes), "a segment has 0 to 2^40 bytes");
+    FormatStrings.require(isValid(segmentBytes), "Segment size must be 0 to 2^40 bytes");
   }
 
   static boolean isValid(long segmentBytes) {
     return segmentBytes >= 0 && segmentBytes <= MAX_SEGMENT_BYTES;
   }
 
-  /// Object bytes of a full stripe.
+  /// Returns the number of object bytes in a full stripe.
   public int fullStripeBytes() {
     return geometry.k() * PAYLOAD_BYTES;
   }
 
-  /// How many stripes there are; every shard has as many blocks.
+  /// Returns the number of stripes, which equals the number of blocks per shard.
   public int stripes() {
     return Math.toIntExact(Math.ceilDiv(segmentBytes, (long) fullStripeBytes()));
   }
@@ -39,31 +38,31 @@ public record StripeLayout(ErasureGeometry geometry, long segmentBytes) {
     return (long) stripe * fullStripeBytes();
   }
 
-  /// Object bytes of a stripe.
+  /// Returns the number of object bytes in a stripe.
   public int stripeBytes(int stripe) {
     requireStripe(stripe);
     return (int) Math.min(fullStripeBytes(), segmentBytes - stripeOffset(stripe));
   }
 
-  /// Payload bytes of each shard's block of a stripe.
+  /// Returns the payload size of each block of a stripe.
   public int cellBytes(int stripe) {
     return Math.ceilDiv(stripeBytes(stripe), geometry.k());
   }
 
-  /// Payload bytes of the last block; 0 where there is none.
+  /// Returns the payload size of the last block, or 0 for an empty segment.
   public int lastCell() {
     int stripes = stripes();
     return stripes == 0 ? 0 : cellBytes(stripes - 1);
   }
 
-  /// How many bytes of a data shard's cell are the object's; zeros follow up to the cell's end.
+  /// Returns the number of object bytes in a data shard's cell. The remainder is zero padding.
   public int dataBytes(int stripe, int shard) {
-    FormatStrings.require(shard >= 0 && shard < geometry.k(), "no such data shard");
+    FormatStrings.require(shard >= 0 && shard < geometry.k(), "Data shard index out of range");
     int cell = cellBytes(stripe);
     return Math.clamp(stripeBytes(stripe) - (long) shard * cell, 0, cell);
   }
 
-  /// Bytes of a block: head and payload.
+  /// Returns the size of a block including its header.
   public int blockBytes(int block) {
     return HEAD_BYTES + cellBytes(block);
   }
@@ -74,7 +73,7 @@ public record StripeLayout(ErasureGeometry geometry, long segmentBytes) {
     return FILE_HEADER_BYTES + (long) block * BLOCK_BYTES;
   }
 
-  /// Bytes of all blocks of one shard.
+  /// Returns the total size of one shard's blocks.
   public long shardBlocksBytes() {
     int stripes = stripes();
     return stripes == 0 ? 0 : (stripes - 1L) * BLOCK_BYTES + HEAD_BYTES + lastCell();
@@ -85,29 +84,26 @@ public record StripeLayout(ErasureGeometry geometry, long segmentBytes) {
     return FILE_HEADER_BYTES + shardBlocksBytes();
   }
 
-  /// Bytes of a shard's file.
   public long shardFileBytes(int footerBytes) {
     return footerOffset() + footerBytes;
   }
 
-  /// The stripes that a range of the segment touches. The range lies within the segment and is not
-  /// empty.
   public Range range(long offset, long length) {
     return new Range(this, offset, length);
   }
 
   private void requireStripe(int stripe) {
     if (stripe < 0 || stripe >= stripes()) {
-      throw new IndexOutOfBoundsException("no stripe " + stripe + " of " + stripes());
+      throw new IndexOutOfBoundsException("Stripe " + stripe + " out of range; count is " + stripes());
     }
   }
 
-  /// A range of a segment, seen stripe by stripe.
+  /// A non-empty byte range within a segment, resolved to stripes and shards.
   public record Range(StripeLayout striping, long offset, long length) {
     public Range {
       FormatStrings.require(
           offset >= 0 && length >= 1 && offset <= striping.segmentBytes() - length,
-          "the range is empty or leaves its segment");
+          "Range is empty or outside the segment");
     }
 
     public int firstStripe() {
@@ -118,23 +114,23 @@ public record StripeLayout(ErasureGeometry geometry, long segmentBytes) {
       return (int) ((offset + length - 1) / striping.fullStripeBytes());
     }
 
-    /// The first byte wanted of a stripe, counted in the stripe.
+    /// Returns the start of the range relative to the stripe.
     public int from(int stripe) {
       return Math.clamp(offset - striping.stripeOffset(stripe), 0, striping.stripeBytes(stripe));
     }
 
-    /// The end (exclusive) of what is wanted of a stripe, counted in the stripe.
+    /// Returns the exclusive end of the range relative to the stripe.
     public int to(int stripe) {
       return Math.clamp(
           offset + length - striping.stripeOffset(stripe), 0, striping.stripeBytes(stripe));
     }
 
-    /// The first data shard whose cell is touched in a stripe.
+    /// Returns the first data shard that the range overlaps in the stripe.
     public int firstShard(int stripe) {
       return from(stripe) / striping.cellBytes(stripe);
     }
 
-    /// The last data shard whose cell is touched in a stripe.
+    /// Returns the last data shard that the range overlaps in the stripe.
     public int lastShard(int stripe) {
       return (to(stripe) - 1) / striping.cellBytes(stripe);
     }

@@ -1,6 +1,8 @@
-/// What lies on an origin, to the byte: striping, shard header, blocks, footer and manifest, names,
-/// markers and keys. Pure and immutable but for the running digest and the checker; knows only the
-/// JDK. The reference is `docs/format.md`.
+/// The storage format on origins: stripe layout, shards, manifests, journal records, file names,
+/// markers and keys. The specification is `docs/format.md`.
+///
+/// This package performs no I/O. Its types are immutable except for digests, checkers and the JSON
+/// codec.
 @NullMarked
 package io.kintsugi.format;
 

@@ -11,8 +11,8 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The compactors of all origins, and when they are due: to find out what lives in all packs costs
-/// the catalog something.
+/// Runs a [PackCompactor] per origin during GC passes. Compaction has a longer interval than GC
+/// because measuring the live data of all packs is expensive for the catalog.
 final class CompactionScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(CompactionScheduler.class);
 
@@ -26,7 +26,7 @@ final class CompactionScheduler {
   private boolean ever;
   private boolean due;
 
-  /// @param livePercent packs are rewritten if less than this of them lives; 0: none is
+  /// @param livePercent packs with less live data than this are compacted; 0 disables compaction
   CompactionScheduler(RuntimeEnvironment env, GcThrottle pace, int livePercent, Duration period) {
     this.env = env;
     this.pace = pace;
@@ -35,7 +35,6 @@ final class CompactionScheduler {
     sessions = new WriteSessionManager(env, "collect");
   }
 
-  /// A pass begins.
   void begin(boolean asked) {
     long now = env.nanos();
     due = livePercent > 0 && (asked || !ever || now - lastNanos >= period.toNanos());
@@ -45,7 +44,7 @@ final class CompactionScheduler {
     }
   }
 
-  /// What hampers it keeps nothing else from being collected.
+  /// Never fails, so that a compaction error does not fail the GC pass.
   Future<Void> run(String originId, GcTaskContext turn) {
     if (!due) {
       return Future.succeededFuture();
@@ -54,7 +53,7 @@ final class CompactionScheduler {
         .computeIfAbsent(originId, id -> new PackCompactor(env, pace, sessions, id, livePercent))
         .run(turn)
         .recover(cause -> {
-          LOG.info("origin={} not compacted: {}", originId, KintsugiException.from(cause).text());
+          LOG.info("Pack compaction failed origin={} error={}", originId, KintsugiException.from(cause).text());
           return Future.succeededFuture();
         });
   }

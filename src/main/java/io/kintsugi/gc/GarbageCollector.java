@@ -31,19 +31,22 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Passes over all origins again and again, one pass at a time. Nothing of it needs to survive this
-/// process: what is to be done stands in rows.
+/// Runs periodic garbage collection passes over all origins, one pass at a time.
+///
+/// A pass acquires the [GcLease], retires segments whose grace period has ended, and runs an
+/// [OriginGcTask] and pack compaction on each eligible origin. All pending work is stored in the
+/// catalog, so a crash loses nothing.
 final class GarbageCollector {
   private static final Logger LOG = LoggerFactory.getLogger(GarbageCollector.class);
   private static final int SEGMENTS_PER_PAGE = 500;
 
-  /// More that died is retired by the next pass.
+  /// The next pass retires the rest.
   private static final int PAGES_MAX = 1000;
 
-  /// One that gives up once was busy, or just went away.
+  /// A single failure is usually transient.
   private static final int TOLD_FROM = 3;
 
-  /// Damage is told of in bursts; the brakes are looked at once after each.
+  /// Coalesces a burst of damage reports into one safe-mode check.
   private static final Duration BRAKES_DELAY = Duration.ofSeconds(1);
 
   private final RuntimeEnvironment env;
@@ -55,7 +58,7 @@ final class GarbageCollector {
   private final Map<String, String> states = new TreeMap<>();
   private final Set<String> doubted = new HashSet<>();
 
-  /// Passes in a row that gave up on an origin, with the last reason.
+  /// Consecutive failed passes, by origin id.
   private final Map<String, GivenUp> givenUp = new TreeMap<>();
 
   private RuntimeEnvironment.@Nullable Timer next;
@@ -77,14 +80,14 @@ final class GarbageCollector {
     holding = new GcLease(env);
   }
 
-  /// Brakes that were held before this process came are told to their origins before it goes on.
+  /// Completes after the stored safe-mode states have been sent to the origins.
   Future<Void> start(Duration untilFirst) {
     env.bus().subscribe(HealContract.DAMAGE_REPORTED, _ -> lookAtBrakesSoon());
     next = env.after(untilFirst, () -> pass(null, false));
     return brakes
         .renew()
         .recover(cause -> {
-          LOG.warn("brakes not known yet: {}", KintsugiException.from(cause).text());
+          LOG.warn("Failed to load safe-mode states error={}", KintsugiException.from(cause).text());
           return Future.succeededFuture();
         });
   }
@@ -106,11 +109,11 @@ final class GarbageCollector {
           brakes
               .lookAtAll()
               .onFailure(
-                  cause -> LOG.warn("brakes not known: {}", KintsugiException.from(cause).text()));
+                  cause -> LOG.warn("Safe-mode check failed error={}", KintsugiException.from(cause).text()));
         });
   }
 
-  /// @param believed an origin whose orphans somebody vouches for
+  /// @param confirmedOriginId the origin whose orphans an operator has confirmed, or null
   void begin(@Nullable String believed) {
     if (!running && !stopped) {
       var timer = next;
@@ -121,7 +124,7 @@ final class GarbageCollector {
     }
   }
 
-  /// @param asked an operator wants it now, and packs looked at too
+  /// @param manual whether an operator started the pass, which also forces compaction
   private void pass(@Nullable String believed, boolean asked) {
     running = true;
     brakes
@@ -134,7 +137,7 @@ final class GarbageCollector {
           lastPass = env.clock().instant();
           trouble = done.succeeded() ? null : KintsugiException.from(done.cause()).text();
           if (trouble != null) {
-            LOG.warn("collection gave up: {}", trouble);
+            LOG.warn("GC pass failed error={}", trouble);
           }
           if (!stopped) {
             next = env.after(period, () -> pass(null, false));
@@ -150,7 +153,7 @@ final class GarbageCollector {
   }
 
   private Future<Void> leave(CollectionHeld held) {
-    LOG.debug("collection left to holder={}", held.holder());
+    LOG.debug("GC pass skipped, lease is held elsewhere holder={}", held.holder());
     return Future.succeededFuture();
   }
 
@@ -167,7 +170,6 @@ final class GarbageCollector {
                 : Future.succeededFuture());
   }
 
-  /// What there is to do, and where.
   private record Situation(Litter litter, Map<String, OriginState> origins) {}
 
   private Future<Situation> situation() {
@@ -192,7 +194,7 @@ final class GarbageCollector {
       switch (admission) {
         case GcEligibility.Refused(var reason) -> {
           givenUp.remove(id);
-          states.put(id, "left alone: " + reason);
+          states.put(id, "skipped: " + reason);
         }
         case GcEligibility.Doubted doubt -> doubt(id, doubt);
         case GcEligibility.Granted(var incarnation) -> {
@@ -205,25 +207,25 @@ final class GarbageCollector {
   }
 
   private void doubt(String id, GcEligibility.Doubted doubt) {
-    states.put(id, "left alone: " + doubt.reason());
+    states.put(id, "skipped: " + doubt.reason());
     if (doubted.add(id)) {
-      LOG.warn("origin={} nothing is collected there: {}", id, doubt.reason());
+      LOG.warn("GC suspended origin={} reason={}", id, doubt.reason());
       env.bus()
           .publish(
               GcContract.ORPHANS_DOUBTED, new OrphansDoubted(id, doubt.orphans(), doubt.names()));
     }
   }
 
-  /// One origin that fails keeps no other waiting.
+  /// Never fails, so that one origin does not affect the others.
   private Future<Void> clear(String id, GcTaskContext turn) {
-    states.put(id, "at work");
+    states.put(id, "running");
     var pass = new OriginGcTask(env, pace, id, turn);
     return pass.run()
         .compose(_ -> compactors.run(id, turn))
         .transform(done -> {
           if (pass.freedNames() > 0) {
             LOG.info(
-                "origin={} collected names={} bytes={}", id, pass.freedNames(), pass.freedBytes());
+                "Garbage collected origin={} files={} bytes={}", id, pass.freedNames(), pass.freedBytes());
           }
           if (done.succeeded()) {
             givenUp.remove(id);
@@ -238,9 +240,9 @@ final class GarbageCollector {
   private void gaveUp(String id, String reason) {
     int times = givenUp.getOrDefault(id, new GivenUp(0, reason)).times() + 1;
     givenUp.put(id, new GivenUp(times, reason));
-    states.put(id, "gave up: " + reason);
+    states.put(id, "failed: " + reason);
     if (times == TOLD_FROM) {
-      LOG.warn("origin={} nothing is given back there: {}", id, reason);
+      LOG.warn("GC keeps failing origin={} error={}", id, reason);
     }
   }
 
@@ -263,7 +265,7 @@ final class GarbageCollector {
   private OriginCollection origin(OriginLitter litter) {
     return new OriginCollection(
         litter.originId(),
-        states.getOrDefault(litter.originId(), "not yet"),
+        states.getOrDefault(litter.originId(), "pending"),
         litter.remnants(),
         litter.remnantBytes(),
         litter.unreferenced(),
@@ -280,20 +282,20 @@ final class GarbageCollector {
     return running;
   }
 
-  /// What a person should know; empty if nothing.
+  /// Returns the conditions that need an operator's attention.
   List<String> complaints() {
     var complaints = new ArrayList<String>();
-    brakes.held().forEach((id, reason) -> complaints.add(id + " is braked: " + reason));
+    brakes.held().forEach((id, reason) -> complaints.add(id + " is in safe mode: " + reason));
     doubted.stream()
         .sorted()
-        .forEach(id -> complaints.add(id + " is " + states.getOrDefault(id, "doubted")));
+        .forEach(id -> complaints.add(id + " is " + states.getOrDefault(id, "over the orphan limit")));
     givenUp.forEach((id, last) -> {
       if (last.times() >= TOLD_FROM) {
-        complaints.add("nothing is given back on " + id + ": " + last.reason());
+        complaints.add("GC keeps failing on " + id + ": " + last.reason());
       }
     });
     if (trouble != null) {
-      complaints.add("the last pass gave up: " + trouble);
+      complaints.add("the last GC pass failed: " + trouble);
     }
     return complaints;
   }

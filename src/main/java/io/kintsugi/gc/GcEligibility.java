@@ -5,19 +5,19 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.Pure;
 import org.jspecify.annotations.Nullable;
 
-/// Whether anything may be taken away on an origin now.
+/// Decides whether garbage collection may delete files on an origin.
 @Pure
 sealed interface GcEligibility {
-  /// Under this incarnation.
+  /// GC may run as long as the origin has this incarnation.
   record Granted(String incarnation) implements GcEligibility {}
 
-  /// Not now.
   record Refused(String reason) implements GcEligibility {}
 
-  /// Too many names look like orphans for that to be believed.
+  /// More than 1,000 files and more than 20% appear to be orphans, which suggests an outdated
+  /// catalog.
   record Doubted(long orphans, long names) implements GcEligibility {
     String reason() {
-      return "%d of %d names would be orphans, which nobody believes unasked"
+      return "%d of %d files appear to be orphans; check that the catalog is current, then run 'kintsugi gc --confirm-orphans' for this origin"
           .formatted(orphans, orphans + names);
     }
   }
@@ -25,25 +25,22 @@ sealed interface GcEligibility {
   long ORPHANS_MAX = 1000;
   int ONE_IN = 5;
 
-  /// Judges an origin.
-  ///
-  /// @param origin null: nobody speaks of it
-  /// @param believed somebody has said that its orphans are orphans
+  /// @param origin null if the origin is not configured
   static GcEligibility of(@Nullable OriginState origin, OriginLitter litter, boolean believed) {
     if (origin == null) {
-      return new Refused("it is not there");
+      return new Refused("origin is not configured");
     }
     var incarnation = origin.incarnation();
     if (!origin.marker().equals("ours") || incarnation == null) {
-      return new Refused("it is " + origin.marker());
+      return new Refused("origin marker is " + origin.marker());
     }
     if (litter.braked() != null) {
-      return new Refused("it is braked: " + litter.braked());
+      return new Refused("origin is in safe mode: " + litter.braked());
     }
     if (origin.health().equals("unhealthy") || origin.health().equals("unknown")) {
-      return new Refused("it is " + origin.health());
+      return new Refused("origin health is " + origin.health());
     }
-    // Those that went into quarantine before count, else many would pass a few at a time.
+    // Include quarantined files, or a large number could pass the limit in small steps.
     long orphans = litter.orphans() == 0 ? 0 : litter.orphans() + litter.quarantined();
     boolean many = orphans > ORPHANS_MAX;
     boolean most = orphans * ONE_IN > orphans + litter.names();

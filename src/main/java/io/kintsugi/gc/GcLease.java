@@ -12,12 +12,11 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The right to collect, held for a pass and renewed meanwhile. Two never have it; whoever lost it
-/// without knowing gets nothing handed out by the catalog.
+/// The cluster-wide exclusive lease for one GC pass, renewed in the background. The catalog rejects
+/// a holder that lost the lease without noticing, by its epoch.
 final class GcLease {
   private static final Logger LOG = LoggerFactory.getLogger(GcLease.class);
 
-  /// A lease is renewed so many times in its life.
   private static final int RENEWALS = 3;
 
   private final RuntimeEnvironment env;
@@ -34,7 +33,7 @@ final class GcLease {
     return held;
   }
 
-  /// Answers who has it now.
+  /// Tries to acquire the lease and returns its current holder.
   Future<CollectionHeld> take() {
     return ask()
         .onSuccess(response -> {
@@ -59,12 +58,12 @@ final class GcLease {
     if (held) {
       ask()
           .onSuccess(response -> {
-            // It may have been given back meanwhile.
+            // The lease may have been released while the request was in flight.
             held &= response.held();
             renewLater(response);
           })
           .onFailure(cause -> {
-            LOG.warn("collection not held any more: {}", KintsugiException.from(cause).text());
+            LOG.warn("Failed to renew GC lease error={}", KintsugiException.from(cause).text());
             held = false;
           });
     }

@@ -13,7 +13,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 
-/// Answers questions about the collection.
+/// Handles the bus calls of garbage collection and safe mode.
 final class GcRequestHandler {
   private final RuntimeEnvironment env;
   private final GarbageCollector collector;
@@ -42,12 +42,12 @@ final class GcRequestHandler {
         .compose(known -> {
           if (known.origins().stream().noneMatch(one -> one.originId().equals(believed))) {
             throw KintsugiException.of(
-                FailureCode.NOT_FOUND, "there is no origin " + believed, "what", "origin");
+                FailureCode.NOT_FOUND, "Cannot confirm orphans: there is no origin " + believed, "what", "origin");
           }
           if (collector.isRunning()) {
             throw KintsugiException.of(
                 FailureCode.CONFLICT,
-                "a pass is under way that does not go by this; ask again once it has ended",
+                "Cannot confirm orphans while a GC pass is running. Retry after it ends.",
                 "what",
                 "collection");
           }

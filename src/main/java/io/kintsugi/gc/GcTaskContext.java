@@ -7,17 +7,17 @@ import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
 import java.util.function.BooleanSupplier;
 
-/// One origin's turn in one pass.
+/// The fencing tokens and cancellation check for one origin in one GC pass.
 ///
-/// @param incarnation that the origin had when the pass began
-/// @param epoch under which the collection is held
-/// @param goesOn false: nothing more is begun
+/// @param incarnation the origin's incarnation when the pass started
+/// @param epoch the epoch of the GC lease
+/// @param shouldContinue once false, further requests fail with CANCELLED
 record GcTaskContext(String incarnation, long epoch, BooleanSupplier goesOn) {
   <Q extends Record, A extends Record> Future<A> ask(
       RuntimeEnvironment env, RpcMethod<Q, A> call, Q request) {
     return goesOn.getAsBoolean()
         ? env.bus().request(call, request)
         : Future.failedFuture(
-            KintsugiException.of(FailureCode.CANCELLED, "collection was stopped"));
+            KintsugiException.of(FailureCode.CANCELLED, "GC pass was stopped"));
   }
 }

@@ -6,12 +6,15 @@ import io.vertx.core.VerticleBase;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/// Wires the collector to a running node.
+/// Starts garbage collection. The grace period is configured in the catalog; the other settings
+/// are:
 ///
-/// Configuration: `periodMillis` between passes (ten minutes), `firstMillis` to the first one (a
-/// minute), `namesPerSecond` on each origin (100); `compactPercent`, below which share of what
-/// lives a pack is rewritten (50; 0: never), `compactPeriodMillis` between two looks for such packs
-/// (an hour), `recordsPerSecond` that are copied on each origin (1000). The grace is the catalog's.
+/// - `periodMillis`: time between passes
+/// - `firstMillis`: delay before the first pass
+/// - `namesPerSecond`: file deletions per origin
+/// - `compactPercent`: live share below which a pack is compacted; 0 disables compaction
+/// - `compactPeriodMillis`: time between compactions
+/// - `recordsPerSecond`: records copied per origin during compaction
 public final class GcVerticle extends VerticleBase {
   private static final long PERIOD_MILLIS = 600_000;
   private static final long FIRST_MILLIS = 60_000;
@@ -36,10 +39,10 @@ public final class GcVerticle extends VerticleBase {
         || namesPerSecond < 1
         || compactMillis < 1
         || recordsPerSecond < 1) {
-      return Future.failedFuture("collect: periods and paces must be positive");
+      return Future.failedFuture("gc: periods and rates must be positive");
     }
     if (compactPercent < 0 || compactPercent > 90) {
-      return Future.failedFuture("collect: compactPercent must be 0 to 90");
+      return Future.failedFuture("gc: compactPercent must be 0 to 90");
     }
     var compactors =
         new CompactionScheduler(

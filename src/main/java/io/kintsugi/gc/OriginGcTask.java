@@ -29,8 +29,10 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// One pass over one origin, page by page: the catalog hands out what may go, the origin does it,
-/// the catalog is told. Whoever dies in between leaves rows by which the next pass goes on.
+/// Deletes garbage shards and quarantines, restores or deletes orphans on one origin.
+///
+/// For each page the catalog decides, the origin executes and the catalog records the result. After
+/// a crash the next pass repeats the unconfirmed page.
 final class OriginGcTask {
   private static final int NAMES_PER_PAGE = 64;
   private static final int NOTES_PER_PAGE = 1000;
@@ -64,7 +66,7 @@ final class OriginGcTask {
         .compose(_ -> judge(null));
   }
 
-  /// @param failed how many of the oldest ones could not be removed in this pass
+  /// @param failed the number of leading entries to skip because their deletion failed in this pass
   private Future<Void> removeRemnants(int failed) {
     return ask(
             CatalogGcContract.LIST_REMNANTS,
@@ -83,13 +85,13 @@ final class OriginGcTask {
         });
   }
 
-  /// Names that the origin itself has to take away. The others are rows only: at the pace of names
-  /// what was freed of millions of small objects would come back after days.
+  /// Only files count against the throttle. Packed shards need no origin I/O, and throttling
+  /// millions of them would take days.
   private static int files(List<Remnant> remnants) {
     return (int) remnants.stream().filter(remnant -> !remnant.packed()).count();
   }
 
-  /// Answers how many are gone. What lies in a pack goes with that, one day.
+  /// Returns the number of shards deleted. A packed shard's space is freed later, with its pack.
   private Future<Integer> remove(List<Remnant> remnants) {
     var files = remnants.stream().filter(remnant -> !remnant.packed()).toList();
     var names = files.stream().map(OriginGcTask::name).toList();

@@ -44,12 +44,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Rewrites the packs of one origin in which little lives: what lives is copied, verified, into a
-/// pack that is being written, then its rows are pointed there, and the old pack dies when the last
-/// of them has left it.
+/// Compacts the sparse packs of one origin: verifies and copies their live records into an open
+/// pack, then updates the locations. The old pack becomes garbage when its last record has moved.
 ///
-/// Nothing of this needs to be remembered. Whoever dies after the copies leaves bytes in a pack
-/// that no row points to; whoever dies after the move has done it.
+/// A crash before the location update leaves only unreferenced bytes, so no progress is stored.
 final class PackCompactor {
   private static final Logger LOG = LoggerFactory.getLogger(PackCompactor.class);
   private static final Scope EVERYTHING = new Scope(List.of(), true);
@@ -58,7 +56,7 @@ final class PackCompactor {
   private static final int RECORDS_PER_BATCH = 64;
   private static final long BYTES_PER_BATCH = 2L << 20;
 
-  /// More is left to the next pass, which also has other things to do.
+  /// Keeps compaction from delaying the other GC work.
   private static final long BYTES_PER_PASS = 256L << 20;
 
   private final RuntimeEnvironment env;
@@ -72,7 +70,7 @@ final class PackCompactor {
   private long movedRecords;
   private long movedBytes;
 
-  /// @param livePercent a pack is rewritten if less than this of it lives
+  /// @param livePercent packs with less live data than this are compacted
   PackCompactor(
       RuntimeEnvironment env,
       GcThrottle pace,
@@ -109,7 +107,7 @@ final class PackCompactor {
         .onComplete(_ -> {
           pack = null;
           if (movedRecords > before) {
-            LOG.info("origin={} compacted records={}", originId, movedRecords - before);
+            LOG.info("Packs compacted origin={} records={}", originId, movedRecords - before);
           }
         });
   }
@@ -184,7 +182,7 @@ final class PackCompactor {
         .compose(_ -> inBatches(turn, from, rest));
   }
 
-  /// One batch under a write session, whose low water waits for it.
+  /// Holds the write session's low-water mark until the batch is committed.
   private Future<Void> copy(
       GcTaskContext turn, WriteSession session, String from, List<RecordRow> rows) {
     var hold = session.hold();
@@ -233,7 +231,7 @@ final class PackCompactor {
         new MoveRecords(
             turn.epoch(), session.sessionId(), originId, turn.incarnation(), from, moves);
     return ask(turn, CatalogGcContract.MOVE_RECORDS, request)
-        // Its answer may have been lost: what was moved is found to be moved.
+        // The call is idempotent, so retry once in case the response was lost.
         .recover(cause ->
             KintsugiException.from(cause).is(FailureCode.TIMEOUT)
                 ? ask(turn, CatalogGcContract.MOVE_RECORDS, request)
@@ -247,7 +245,7 @@ final class PackCompactor {
     movedBytes += moves.stream().mapToLong(move -> move.packed().sizeBytes()).sum();
   }
 
-  /// What was found damaged is mended, and weighed.
+  /// Queues damaged records for healing and updates the origin's verification statistics.
   private Future<?> tell(List<RecordRow> rows, RecordsCopied copied) {
     var damages = new ArrayList<Damage>();
     int verified = 0;
@@ -271,7 +269,7 @@ final class PackCompactor {
   }
 
   private Damage damage(RecordRow row, RecordCopied found) {
-    var detail = found.detail() == null ? "met by a compaction" : found.detail();
+    var detail = found.detail() == null ? "found during compaction" : found.detail();
     return new Damage(
         row.writeId(),
         row.shardIndex(),
@@ -291,7 +289,7 @@ final class PackCompactor {
                     HealContract.DAMAGE_REPORTED, new DamageReported("scan", response.reported())));
   }
 
-  /// An origin that takes no copies is not asked for more.
+  /// Stops compaction when the origin cannot write copies.
   private Future<Void> refused(RecordsCopied copied) {
     return copied.records().stream()
         .filter(record -> record.evidence() == ShardStatus.HEALTHY && record.packed() == null)
@@ -299,7 +297,7 @@ final class PackCompactor {
         .<Future<Void>>map(record ->
             Future.failedFuture(
                 KintsugiException.of(
-                    FailureCode.UNAVAILABLE, "no copy was made: " + record.detail())))
+                    FailureCode.UNAVAILABLE, "Cannot copy pack record: " + record.detail())))
         .orElse(Future.succeededFuture());
   }
 

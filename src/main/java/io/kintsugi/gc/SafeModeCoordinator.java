@@ -24,8 +24,9 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Carries the brakes between the catalog, which keeps them, and the origins, which obey them. A
-/// brake is kept before it is told, so that it outlives everybody.
+/// Propagates safe-mode state from the catalog, which stores it, to the origins, which enforce it.
+///
+/// The state is stored before an origin is notified, so it survives a crash.
 final class SafeModeCoordinator {
   private static final Logger LOG = LoggerFactory.getLogger(SafeModeCoordinator.class);
 
@@ -36,12 +37,12 @@ final class SafeModeCoordinator {
     this.env = env;
   }
 
-  /// Those that are held, with the reason.
+  /// Returns the reason for each origin in safe mode, by origin id.
   Map<String, String> held() {
     return held;
   }
 
-  /// Tells every origin what is kept of it.
+  /// Sends the stored state to every origin that reports a different one.
   Future<Void> renew() {
     return env.bus()
         .request(CatalogGcContract.GET_LITTER, new GetLitter())
@@ -74,22 +75,21 @@ final class SafeModeCoordinator {
         });
   }
 
-  /// Never fails: one that is away, or switched off, hears of it when it is back, and keeps no
-  /// other from being braked or collected.
+  /// Never fails. An unreachable origin is updated by a later [#syncOrigins].
   private Future<Void> tell(String originId, @Nullable String reason) {
     return env.bus()
         .request(OriginGcContract.BRAKE_ORIGIN.at(originId), new BrakeOrigin(reason))
         .<Void>mapEmpty()
         .recover(cause -> {
           LOG.warn(
-              "origin={} not told of its brake: {}",
+              "Failed to send safe-mode state origin={} error={}",
               originId,
               KintsugiException.from(cause).text());
           return Future.succeededFuture();
         });
   }
 
-  /// Weighs what was found last on each origin, and brakes where that is too bad.
+  /// Puts every origin with too much recent corruption into safe mode.
   Future<Void> lookAtAll() {
     return renew()
         .compose(_ -> origins())
@@ -119,18 +119,17 @@ final class SafeModeCoordinator {
         .compose(_ -> {
           if (reason == null) {
             held.remove(originId);
-            LOG.info("origin={} brake released", originId);
+            LOG.info("Origin left safe mode origin={}", originId);
           } else {
             held.put(originId, reason);
-            LOG.warn("origin={} braked: nothing is written or removed there: {}", originId, reason);
+            LOG.warn("Origin entered safe mode, writes and deletions are suspended origin={} reason={}", originId, reason);
           }
           env.bus().publish(GcContract.BRAKE_MOVED, new BrakeMoved(originId, reason));
           return tell(originId, reason);
         });
   }
 
-  /// Releases an origin of which scans found since that it is sound, or that an operator vouches
-  /// for.
+  /// Leaves safe mode if the origin has recovered or `force` is set.
   Future<BrakeMoved> review(String originId, boolean force) {
     return env.bus()
         .request(CatalogGcContract.LIST_VERDICTS, new ListVerdicts(originId))
@@ -143,16 +142,16 @@ final class SafeModeCoordinator {
         });
   }
 
-  /// That it answers well says nothing of its bytes: scans must have read them since.
+  /// A health check says nothing about the data, so scans must also have verified it.
   private Future<BrakeMoved> releaseIfSound(String originId, String reason, Verdicts found) {
     var objection = SafeModePolicy.objection(found);
     return env.bus()
         .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(originId))
         .compose(origin -> {
-          var why = isWell(origin) ? objection : "it is not well";
+          var why = isWell(origin) ? objection : "origin is unhealthy";
           return why == null
               ? release(originId)
-              : Future.succeededFuture(new BrakeMoved(originId, reason + "; not released: " + why));
+              : Future.succeededFuture(new BrakeMoved(originId, reason + "; cannot leave safe mode: " + why));
         });
   }
 

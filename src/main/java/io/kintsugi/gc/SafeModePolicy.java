@@ -6,11 +6,11 @@ import io.kintsugi.core.Pure;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// When too much on one origin was found damaged for anything to be taken away there: what looks
-/// like rot may be a mistake of whoever judges, or the beginning of the end of a disk.
+/// Decides when an origin enters and leaves safe mode. Mass corruption may indicate a failing disk
+/// or a bug in verification; in both cases nothing should be deleted.
 @Pure
 final class SafeModePolicy {
-  /// How many shards are weighed, the last ones verified.
+  /// The number of most recently verified shards that are considered.
   private static final int WINDOW = 1000;
 
   private static final int BAD_MAX = 100;
@@ -18,9 +18,9 @@ final class SafeModePolicy {
 
   private SafeModePolicy() {}
 
-  /// Why an origin is to be braked; null if it is not.
+  /// Returns a reason if more than 100 and more than 5% of the window are corrupt, otherwise null.
   ///
-  /// @param verdicts on it, latest first
+  /// @param samples verification counts, newest first
   static @Nullable String reason(List<Verdict> verdicts) {
     long verified = 0;
     long bad = 0;
@@ -36,8 +36,8 @@ final class SafeModePolicy {
         : null;
   }
 
-  /// Why what was found since an origin was braked does not say that it is sound again; null if it
-  /// does: as many shards as are weighed, or as lie there, were verified, and few of them are bad.
+  /// Returns null once a full window (or every shard on the origin) has been verified in safe mode
+  /// with at most 5% corruption.
   static @Nullable String objection(Verdicts found) {
     long verified = 0;
     long bad = 0;
@@ -47,10 +47,10 @@ final class SafeModePolicy {
     }
     long wanted = Math.min(WINDOW, found.names());
     if (verified < wanted) {
-      return "of %d shards that must be verified there first, %d were".formatted(wanted, verified);
+      return "a scan must verify %d shards first, but only %d were verified".formatted(wanted, verified);
     }
     return bad * ONE_IN > verified
-        ? "%d of %d shards that were verified since are corrupt or stale".formatted(bad, verified)
+        ? "%d of %d shards verified in safe mode are corrupt or stale".formatted(bad, verified)
         : null;
   }
 }

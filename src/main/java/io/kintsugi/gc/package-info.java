@@ -1,5 +1,5 @@
-/// Gives back the space of what nobody needs any more, origin by origin, and brakes where too much
-/// is found damaged. The catalog judges; this feature carries out.
+/// Reclaims the space of deleted and orphaned shards, compacts packs and manages safe mode. The
+/// catalog decides what is garbage; this package deletes it.
 @NullMarked
 package io.kintsugi.gc;
 

@@ -23,7 +23,7 @@ import io.vertx.core.Future;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Answers those who want something of the healer.
+/// Validates and handles the calls of [HealContract] and [OutageContract].
 final class HealRequestHandler {
   static final List<String> MODES = List.of("RealTime", "Background", "OnDemand", "Emergency");
 
@@ -73,7 +73,7 @@ final class HealRequestHandler {
     var policies = healer.policies();
     if (policies == null) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.UNAVAILABLE, "the healer does not know its policy yet"));
+          KintsugiException.of(FailureCode.UNAVAILABLE, "Cannot queue the heal: the heal policy has not been loaded yet. Retry shortly."));
     }
     var priority = mode.equals(HealClaim.EMERGENCY) ? Priority.EMERGENCY : request.priority();
     var question =

@@ -50,7 +50,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Takes tasks from the durable queue and has them worked on, as many at once as the policy allows.
+/// Claims tasks from the durable heal queue and runs them within the policy's concurrency limit.
+///
+/// Each task becomes a [SegmentRepair]. Small packed segments that were claimed together run as one
+/// [PackRepairBatch]. Confined to the heal event loop.
 final class HealScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(HealScheduler.class);
   private static final String NAME = "healer";
@@ -58,10 +61,10 @@ final class HealScheduler {
   private static final Duration POLL = Duration.ofSeconds(2);
   private static final Duration TRY_AGAIN = Duration.ofSeconds(1);
 
-  /// Fewer small segments are no quicker together.
+  /// Smaller batches are no faster than single repairs.
   private static final int BATCH_MIN = 4;
 
-  /// One reads and writes while the other commits.
+  /// One batch can transfer data while the other commits.
   private static final int BATCHES_MAX = 2;
 
   private final RuntimeEnvironment env;
@@ -76,10 +79,9 @@ final class HealScheduler {
   private final ClaimPrefetchPolicy lookahead = new ClaimPrefetchPolicy();
   private final Map<Long, SegmentRepair> running = new LinkedHashMap<>();
 
-  /// Claimed, and waiting for room.
+  /// Claimed repairs that are waiting for a worker slot.
   private final ArrayDeque<SegmentRepair> backlog = new ArrayDeque<>();
 
-  /// Those that are mended together.
   private final Set<SegmentRepair> grouped = new HashSet<>();
 
   private int batches;
@@ -89,7 +91,7 @@ final class HealScheduler {
   private boolean claiming;
   private boolean claimAgain;
 
-  /// Something may have come that cannot wait until a batch has ended.
+  /// Whether a task may have arrived that should not wait for a batch to finish.
   private boolean pressing = true;
 
   private boolean closed;
@@ -133,11 +135,12 @@ final class HealScheduler {
     haste.close();
     absences.close();
     relocations.close();
-    breakOffAll("the healer is shutting down");
+    breakOffAll("the heal service is shutting down");
     return session.close();
   }
 
-  /// Scans report by the thousand; what of it is urgent is found at the next look.
+  /// Scans report damage in bulk, so their reports do not count as urgent. The next poll picks up
+  /// any urgent task among them.
   private void hear(DamageReported report) {
     batchSearch.damageReported();
     if (report.cause().equals("scan")) {
@@ -147,8 +150,8 @@ final class HealScheduler {
     }
   }
 
-  /// Closing a session gave its claims back: whoever has them now must not be disturbed, and what
-  /// is being written under it would be refused.
+  /// Aborts repairs claimed under a previous session. Closing that session released its claims, and
+  /// the catalog would reject its writes.
   private void sessionChanged() {
     for (var repair : List.copyOf(running.values())) {
       if (!repair.claim().owner().equals(session.id())) {
@@ -232,7 +235,7 @@ final class HealScheduler {
     env.bus()
         .request(CatalogHealContract.REMAP_PRIORITIES, request)
         .onFailure(cause -> {
-          LOG.info("priorities not mapped yet: {}", KintsugiException.from(cause).text());
+          LOG.info("Failed to remap heal priorities, retrying error={}", KintsugiException.from(cause).text());
           env.after(
               TRY_AGAIN,
               () -> {
@@ -248,7 +251,7 @@ final class HealScheduler {
     List.copyOf(running.values()).forEach(repair -> repair.breakOff(end));
   }
 
-  /// Takes as many tasks as there is room for. Called whenever there may be some.
+  /// Claims tasks for the free worker slots. Called whenever new tasks may be due.
   void wake() {
     pressing = true;
     proceed();
@@ -266,7 +269,7 @@ final class HealScheduler {
       return;
     }
     int room = room(known.heal());
-    // Beside full batches one goes alone, so that nothing urgent waits for them to end.
+    // While all batch slots are busy, allow one single repair so that urgent tasks do not wait.
     boolean more = batches < BATCHES_MAX;
     if (room <= 0 || !backlog.isEmpty() || (!more && (alone() > 0 || !pressing))) {
       return;
@@ -339,12 +342,12 @@ final class HealScheduler {
 
   private void giveBackIfWaiting(SegmentRepair repair) {
     if (backlog.remove(repair)) {
-      repair.breakOff(End.of(End.INTERRUPTED, "no worker became free for it"));
+      repair.breakOff(End.of(End.INTERRUPTED, "no worker became available"));
       repair.run().onSuccess(end -> settle(repair, end));
     }
   }
 
-  /// A batch takes the place of one.
+  /// A batch occupies one worker slot.
   private int room(HealPolicy policy) {
     return workers(policy) - alone() - batches;
   }

@@ -7,9 +7,10 @@ import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import org.jspecify.annotations.Nullable;
 
-/// Wires the healer to a running node. Its configuration names the `keyFile` of the cluster, by
-/// which it proves the manifests it builds by, and the `life` of the process: what earlier lives of
-/// this node had claimed is taken up at once.
+/// Starts the heal service.
+///
+/// The configuration supplies the cluster `keyFile`, used to authenticate shard manifests, and the
+/// process instance id, which lets a restarted node take over its previous claims immediately.
 public final class HealVerticle extends VerticleBase {
   private @Nullable HealScheduler healer;
 

@@ -1,4 +1,4 @@
-/// Mending what is damaged, from verified shards alone, and never over anything that is there.
+/// Repairs damaged shards. Heals read only verified data and never overwrite an existing file.
 @NullMarked
 package io.kintsugi.heal;
 

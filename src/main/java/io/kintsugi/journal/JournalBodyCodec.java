@@ -7,14 +7,12 @@ import io.kintsugi.core.Pure;
 import java.util.ArrayList;
 import java.util.List;
 
-/// The body of a journal record: a line that says which cluster it belongs to, then one line per
-/// change or row.
+/// Encodes the body of a journal record as JSON lines: a header with the cluster id, then one line
+/// per change or snapshot row.
 @Pure
 public final class JournalBodyCodec {
-  /// The first line.
   record Head(String cluster) {}
 
-  /// What a body holds.
   record Body<T>(String cluster, List<T> entries) {}
 
   private JournalBodyCodec() {}
@@ -33,16 +31,16 @@ public final class JournalBodyCodec {
     return text.toString();
   }
 
-  /// Which cluster a body belongs to; an [IllegalArgumentException] if it does not say.
+  /// @throws IllegalArgumentException if the header line is missing or malformed
   public static String cluster(String body) {
     int end = body.indexOf('\n');
     if (end < 0) {
-      throw new IllegalArgumentException("a body without lines");
+      throw new IllegalArgumentException("record body has no header line");
     }
     return JsonCodec.decode(body.substring(0, end), Head.class).cluster();
   }
 
-  /// The entries; an [IllegalArgumentException] if one cannot be read.
+  /// @throws IllegalArgumentException if an entry is malformed
   public static <T extends Record> List<T> entries(String body, Class<T> type) {
     var entries = new ArrayList<T>();
     int at = body.indexOf('\n') + 1;

@@ -40,12 +40,15 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Compares the catalog with the origins before it is used, keeps the journal while it is, and
-/// brings it back when it is lost.
+/// Controls the journal's life cycle: compares the catalog with the origins' journals at startup,
+/// replicates changes while the two are consistent, and starts rebuilds.
+///
+/// A catalog that is empty, outdated or diverged is fenced: nothing is served or written until an
+/// operator rebuilds it.
 final class JournalCoordinator {
   private static final Logger LOG = LoggerFactory.getLogger(JournalCoordinator.class);
 
-  /// How long a start waits until everything lies on the origins; it goes on all the same.
+  /// Startup continues after this time even if replication has not caught up.
   private static final Duration CATCH_UP = Duration.ofSeconds(15);
 
   private static final Duration EXAMINE_AGAIN = Duration.ofSeconds(1);
@@ -57,11 +60,10 @@ final class JournalCoordinator {
   private final JournalMaintenance upkeep;
   private final ConcurrentWriterDetector neighbours;
   private CatalogConsistencyResult verdict =
-      new CatalogConsistencyResult("unexamined", "it has not been looked at yet", null);
+      new CatalogConsistencyResult("unexamined", "the consistency check has not run yet", null);
   private @Nullable CatalogRebuilder restore;
 
-  /// Origins to which the catalog is still to be held: all who know its latest changes may be among
-  /// them.
+  /// Origins whose journals could not be read and that may hold all copies of the latest changes.
   private Set<String> unheard = Set.of();
 
   private boolean judging;
@@ -75,7 +77,7 @@ final class JournalCoordinator {
     neighbours = new ConcurrentWriterDetector(env, scribe.life());
   }
 
-  /// Done when the catalog is in use, or known not to be fit for it.
+  /// Completes when the catalog is in service or has been fenced.
   Future<?> start() {
     return examine();
   }
@@ -84,9 +86,8 @@ final class JournalCoordinator {
     return examine(judged -> judged);
   }
 
-  /// @param appeal what becomes of a verdict in the light of what else is known
   private Future<?> examine(UnaryOperator<CatalogConsistencyResult> appeal) {
-    // First: whatever others write from now on, the survey may have missed.
+    // Record the file sizes first, so that writes the inventory misses are detected later.
     var look = neighbours.look();
     var survey = new JournalInventoryLoader(env, keys, false).run();
     var state = env.bus().request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState());
@@ -106,15 +107,13 @@ final class JournalCoordinator {
     unheard = judged.isFree() && catalog.seq() > 0 ? unheard(catalog, found) : Set.of();
     if (!unheard.isEmpty()) {
       LOG.warn(
-          "those who know the latest changes may be among these origins, which were not heard: {}."
-              + " Whether the catalog is an older state is judged again when they answer",
+          "Cannot confirm that the catalog is current until more origins respond origins={}",
           unheard);
     }
-    found.refused().forEach(what -> LOG.warn("journal not believed: {}", what));
+    found.refused().forEach(what -> LOG.warn("Journal data rejected detail={}", what));
     if (!judged.isFree()) {
       LOG.error(
-          "THE CATALOG IS NOT IN USE, nothing is written or served: code={} {}. Run"
-              + " 'bin/kintsugi rebuild-catalog --dry-run' to see what the origins hold.",
+          "CATALOG FENCED, nothing is written or served code={} reason={}. Run 'bin/kintsugi rebuild-catalog --dry-run' to see what the origins hold.",
           judged.code(),
           judged.reason());
     }
@@ -136,8 +135,7 @@ final class JournalCoordinator {
             new SetGuard(judged.code(), judged.reason(), judged.clusterId()));
   }
 
-  /// Takes the catalog into use: origins that waited are taken in, and the journal is brought up to
-  /// where the catalog is.
+  /// Rechecks the origins that were waiting for the catalog and replicates its outstanding changes.
   Future<?> take(JournalState catalog, JournalInventory found) {
     long floor = catalog.firstKept() - 1;
     var origins = found.bearers().stream().map(JournalInventory.Bearer::origin).toList();
@@ -151,12 +149,12 @@ final class JournalCoordinator {
             scribe.noteThin();
           }
           caught.onFailure(cause ->
-              LOG.warn("the journal has not caught up: {}", KintsugiException.from(cause).text()));
+              LOG.warn("Journal catch-up failed error={}", KintsugiException.from(cause).text()));
           return within(CATCH_UP, caught);
         })
         .onSuccess(_ ->
             LOG.info(
-                "journal from={} reached={} copies={} origins={}",
+                "Journal replication started fromSeq={} durableSeq={} copies={} origins={}",
                 from,
                 scribe.reachedSeq(),
                 scribe.wanted(),
@@ -181,27 +179,26 @@ final class JournalCoordinator {
                     .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(bearer.origin().id()))
                     .onFailure(cause ->
                         LOG.warn(
-                            "origin={} check failed: {}",
+                            "Origin check failed origin={} error={}",
                             bearer.origin().id(),
                             KintsugiException.from(cause).text())))
             .toList();
     return checks.isEmpty() ? Future.succeededFuture() : Future.join(checks).otherwiseEmpty();
   }
 
-  /// There may be changes that nobody waits for.
+  /// Replicates changes for which no caller requests a sync.
   void hint() {
     if (verdict.isFree()) {
       scribe.reach().onFailure(this::doubt);
     }
   }
 
-  /// The catalog lacks what was written to the journal already: an older state took its place while
-  /// it was in use. Whether it was written on since, a new look at the origins tells; that it is
-  /// fit, nobody can.
+  /// Fences the catalog if it lacks changes that were already journaled, which means that it was
+  /// rolled back while in use. The recheck only determines whether it has also diverged.
   private void doubt(Throwable cause) {
     var failure = KintsugiException.from(cause);
     if (!verdict.isFree() || !"behind".equals(failure.detail("what"))) {
-      LOG.debug("journal waits", cause);
+      LOG.debug("Journal sync failed", cause);
       return;
     }
     scribe.pause();
@@ -213,12 +210,12 @@ final class JournalCoordinator {
   private void examineAgain(CatalogConsistencyResult atBest) {
     examine(judged -> judged.isFree() ? atBest : judged)
         .onFailure(failed -> {
-          LOG.warn("the catalog is not examined yet: {}", KintsugiException.from(failed).text());
+          LOG.warn("Catalog consistency check failed, retrying error={}", KintsugiException.from(failed).text());
           env.after(EXAMINE_AGAIN, () -> examineAgain(atBest));
         });
   }
 
-  /// Who was silent when the catalog was taken into use may know that it is an older state.
+  /// An origin that was down at startup may reveal that the catalog is outdated.
   private Future<Void> judgeAgain() {
     if (unheard.isEmpty() || judging) {
       return Future.<Void>succeededFuture();
@@ -233,7 +230,7 @@ final class JournalCoordinator {
         .onComplete(_ -> judging = false);
   }
 
-  /// Who writes beside us is let be if it is the same story: then both have one database.
+  /// Another writer with the same history shares this database and is accepted.
   private Future<?> heedNeighbours() {
     return neighbours
         .look()
@@ -266,7 +263,7 @@ final class JournalCoordinator {
     return unheard.contains(origin.id()) && origin.marker().equals("ours");
   }
 
-  /// The catalog is asked afterwards: it knows whatever was on an origin by then.
+  /// Reads the catalog state after the inventory, so that it includes every inventoried change.
   private Future<Void> judgeAgain(JournalInventory survey) {
     return env.bus()
         .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
@@ -290,7 +287,7 @@ final class JournalCoordinator {
           }
           if (again.isFree()) {
             unheard = silent;
-            LOG.info("origins know nothing that the catalog does not; still silent: {}", silent);
+            LOG.info("Catalog is consistent with the origins that returned uncheckedOrigins={}", silent);
             return Future.<Void>succeededFuture();
           }
           scribe.pause();
@@ -303,10 +300,10 @@ final class JournalCoordinator {
       judgeAgain()
           .compose(_ -> verdict.isFree() ? upkeep.tend() : Future.succeededFuture())
           .onFailure(
-              cause -> LOG.warn("journal not tended: {}", KintsugiException.from(cause).text()));
+              cause -> LOG.warn("Journal maintenance failed error={}", KintsugiException.from(cause).text()));
       heedNeighbours()
           .onFailure(cause ->
-              LOG.warn("not known who else writes here: {}", KintsugiException.from(cause).text()));
+              LOG.warn("Concurrent writer check failed error={}", KintsugiException.from(cause).text()));
     }
   }
 
@@ -337,7 +334,7 @@ final class JournalCoordinator {
   Future<JournalView> rebuild(StartRebuild request) {
     var running = restore;
     if (running != null && !running.hasEnded()) {
-      throw KintsugiException.of(FailureCode.CONFLICT, "a rebuild is under way", "what", "rebuild");
+      throw KintsugiException.of(FailureCode.CONFLICT, "A catalog rebuild is already running", "what", "rebuild");
     }
     if (!request.dryRun()) {
       requireRebuildable(request);
@@ -347,7 +344,7 @@ final class JournalCoordinator {
     begun
         .run(this::examine)
         .onFailure(
-            cause -> LOG.error("rebuild failed: {}", KintsugiException.from(cause).text(), cause));
+            cause -> LOG.error("Catalog rebuild failed error={}", KintsugiException.from(cause).text(), cause));
     return Future.succeededFuture(view());
   }
 
@@ -358,8 +355,7 @@ final class JournalCoordinator {
         if (!request.fromEmpty()) {
           throw KintsugiException.of(
               FailureCode.CONFLICT,
-              "the catalog has changes that the origins do not know; they are dropped with"
-                  + " --from-empty",
+              "Cannot rebuild: the catalog has changes that are not in the journal. Use --from-empty to discard them.",
               "what",
               "forked");
         }
@@ -367,14 +363,13 @@ final class JournalCoordinator {
       case "free" ->
           throw KintsugiException.of(
               FailureCode.CONFLICT,
-              "there is nothing to rebuild: the catalog is in use, and the origins that answer know"
-                  + " nothing that it lacks",
+              "There is nothing to rebuild: the catalog is in use and has every change found on the reachable origins",
               "what",
               "free");
       default ->
           throw KintsugiException.of(
               FailureCode.CONFLICT,
-              "the catalog cannot be rebuilt while it is " + verdict.code(),
+              "Cannot rebuild the catalog in state " + verdict.code(),
               "what",
               verdict.code());
     }
@@ -390,12 +385,11 @@ final class JournalCoordinator {
   private @Nullable String warning() {
     return unheard.isEmpty()
         ? scribe.warning()
-        : "too few journals were found; whether the catalog is current is not known until these answer: "
-            + String.join(", ", unheard.stream().sorted().toList());
+        : "cannot confirm that the catalog is current until these origins respond: " + String.join(", ", unheard.stream().sorted().toList());
   }
 
   private String trouble() {
-    var text = "the catalog is not in use (" + verdict.code() + "): " + verdict.reason();
+    var text = "the catalog is fenced (" + verdict.code() + "): " + verdict.reason();
     return List.of("lost", "behind", "rebuilding", "forked").contains(verdict.code())
         ? text + "; run 'bin/kintsugi rebuild-catalog'"
         : text;

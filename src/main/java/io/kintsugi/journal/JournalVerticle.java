@@ -12,14 +12,13 @@ import java.time.Duration;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// Wires the journal to the bus. It starts behind the catalog and the origins and before all who
-/// use them: until it has compared the two, nobody may.
+/// Starts the journal. It is deployed after the catalog and the origins but before their users,
+/// because the catalog stays fenced until it has been compared with the journal.
 ///
-/// Configuration: `keyFile` holds the cluster key; `snapshotBytes` (64 MiB) of changes are at least
-/// written between two snapshots; `tendMillis` (half a minute) is how often it is looked whether
-/// the journal is too long, or in too few places.
+/// Configuration: `keyFile` holds the cluster key, `snapshotBytes` is the minimum volume of changes
+/// between snapshots, and `tendMillis` is the maintenance interval.
 public final class JournalVerticle extends VerticleBase {
-  /// Hints get lost; so seldom does nobody miss one.
+  /// Polling compensates for lost change events.
   private static final Duration LOOK_AGAIN = Duration.ofSeconds(1);
 
   private static final long SNAPSHOT_BYTES = 64L * 1024 * 1024;

@@ -5,16 +5,15 @@ import io.vertx.core.Promise;
 import java.util.ArrayList;
 import java.util.List;
 
-/// One thing after the other.
+/// Runs an asynchronous action on the items of a list, one at a time.
 public final class SequentialFutures {
-  /// What is done to each.
   public interface Deed<T> {
     Future<?> on(T item);
   }
 
   private SequentialFutures() {}
 
-  /// Stops at the first failure. A long run of deeds that are done at once takes no stack.
+  /// Stops at the first failure. Actions that complete synchronously do not grow the stack.
   public static <T> Future<Void> each(List<T> items, Deed<T> deed) {
     Promise<Void> promise = Promise.promise();
     next(items, 0, deed, promise);

@@ -5,13 +5,13 @@ import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.JournalRecord;
 import java.util.List;
 
-/// The last record of a snapshot, by which it is known to be whole. Within a cluster all are of one
-/// length.
+/// The final record of a snapshot, which marks it as complete. Its size is constant within a
+/// cluster, so it can be read without scanning the file.
 @Pure
 public final class SnapshotTrailer {
   private SnapshotTrailer() {}
 
-  /// @param pieces how many records are before it
+  /// @param recordCount the number of preceding records
   public static JournalRecord of(String clusterId, long life, long seq, long pieces) {
     return new JournalRecord(
         JournalRecord.Kind.SNAPSHOT_END,

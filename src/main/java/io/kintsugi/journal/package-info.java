@@ -1,4 +1,4 @@
-/// Every change of the catalog, written to the origins as well, and the way back from them.
+/// Replicates every catalog change to the origins and rebuilds a lost catalog from them.
 @NullMarked
 package io.kintsugi.journal;
 

@@ -17,8 +17,8 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// What this node knows of itself. Which verticles run is written by whoever deployed them into the
-/// map `state` of this JVM, where an edge listens is written by itself.
+/// Handles requests for the local node's state and log levels. The state comes from Vert.x local
+/// maps, in which `KintsugiNode` records deployments and each gateway records its port.
 final class LocalNodeInfo {
   private static final Logger LOG = LoggerFactory.getLogger(LocalNodeInfo.class);
   private static final String STATE = "state";
@@ -74,9 +74,9 @@ final class LocalNodeInfo {
       return Future.failedFuture(failure);
     } catch (IllegalArgumentException e) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.INVALID_REQUEST, "no such level"));
+          KintsugiException.of(FailureCode.INVALID_REQUEST, "Unknown log level: " + request.level()));
     }
-    LOG.info("log level changed for={} level={}", request.feature(), request.level());
+    LOG.info("Log level changed feature={} level={}", request.feature(), request.level());
     return levels(new GetLogLevels());
   }
 }

@@ -6,7 +6,7 @@ import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.time.Instant;
 
-/// Wires what a node tells of itself to the bus.
+/// Serves the local node's deployment state and log levels on the bus.
 public final class MemberVerticle extends VerticleBase {
   @Override
   public Future<?> start() {

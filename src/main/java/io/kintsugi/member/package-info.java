@@ -1,4 +1,4 @@
-/// This node: what runs on it, and how much it says.
+/// Reports the local node's deployment state and changes its log levels.
 @NullMarked
 package io.kintsugi.member;
 

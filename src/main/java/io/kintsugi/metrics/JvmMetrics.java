@@ -12,7 +12,7 @@ import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import java.util.List;
 
-/// The figures of this process: memory, collector, threads, files, processors.
+/// Exports JVM and process metrics.
 final class JvmMetrics implements AutoCloseable {
   private static final String TEXT_FORMAT = "text/plain; version=0.0.4";
 

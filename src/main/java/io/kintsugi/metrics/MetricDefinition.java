@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/// Every figure that has a history. The order is that of the text.
+/// Name, type, unit and help text of the node-wide metrics that can be queried over a period.
 @Pure
 enum MetricDefinition {
   OBJECTS("objects_total", "objects", Kind.GAUGE, "count", "Total number of objects in the system"),
@@ -25,14 +25,14 @@ enum MetricDefinition {
       "objects_lost",
       Kind.GAUGE,
       "count",
-      "Objects that cannot be read now because too many of their shards are gone"),
+      "Objects that are unreadable because too many shards are unavailable"),
   OBJECTS_BARE(
       "objects_without_spare",
       "objects_bare",
       Kind.GAUGE,
       "count",
-      "Objects that would not survive one further loss"),
-  SCANS_RUNNING("scans_running", "scans", Kind.GAUGE, "count", "Scans running now"),
+      "Objects that would not survive the loss of another shard"),
+  SCANS_RUNNING("scans_running", "scans", Kind.GAUGE, "count", "Running scans"),
   SCAN_BYTES_RATE(
       "scan_rate_bytes_per_second", "scan_bytes_rate", Kind.GAUGE, "bps", "Byte scanning rate"),
   SCANS_COMPLETED(
@@ -41,28 +41,28 @@ enum MetricDefinition {
       Kind.COUNTER,
       "count",
       "Scans completed since this node started"),
-  HEALS_DUE("heal_queue_due", "heal_queue", Kind.GAUGE, "count", "Heals that could begin now"),
+  HEALS_DUE("heal_queue_due", "heal_queue", Kind.GAUGE, "count", "Heal tasks ready to run"),
   HEALS_WAITING(
-      "heal_queue_waiting", "heal_waiting", Kind.GAUGE, "count", "Heals that are backing off"),
-  HEALS_RUNNING("heal_queue_running", "heals_running", Kind.GAUGE, "count", "Heals running now"),
+      "heal_queue_waiting", "heal_waiting", Kind.GAUGE, "count", "Heal tasks waiting for a retry"),
+  HEALS_RUNNING("heal_queue_running", "heals_running", Kind.GAUGE, "count", "Running heal tasks"),
   HEALS_UNRECOVERABLE(
       "heal_queue_unrecoverable",
       "heals_unrecoverable",
       Kind.GAUGE,
       "count",
-      "Segments that cannot be rebuilt now"),
+      "Segments that currently cannot be reconstructed"),
   HEALS_COMPLETED(
       "heals_completed_total",
       "heals_completed",
       Kind.COUNTER,
       "count",
-      "Segments healed since the catalog began"),
+      "Segments healed since the catalog was created"),
   HEALS_FAILED(
       "heals_failed_total",
       "heals_failed",
       Kind.COUNTER,
       "count",
-      "Attempts that did not heal, since the catalog began"),
+      "Failed heal attempts since the catalog was created"),
   SHARDS_REPAIRED(
       "shards_repaired_total",
       "shards_repaired",
@@ -80,24 +80,24 @@ enum MetricDefinition {
       "collected_bytes",
       Kind.COUNTER,
       "bytes",
-      "Bytes given back on the origins since this node started"),
+      "Bytes reclaimed by garbage collection since this node started"),
   ORPHANS(
       "orphans",
       "orphans",
       Kind.GAUGE,
       "count",
-      "Names on the origins that belong to nobody and are not in quarantine yet"),
+      "Unreferenced files that are not yet quarantined"),
   QUARANTINE_BYTES(
       "quarantine_bytes", "quarantine", Kind.GAUGE, "bytes", "Bytes in quarantine on the origins"),
-  ORIGINS("origins_total", "origins", Kind.GAUGE, "count", "Origins this node knows"),
+  ORIGINS("origins_total", "origins", Kind.GAUGE, "count", "Registered origins"),
   ORIGINS_HEALTHY(
-      "origins_healthy", "healthy_origins", Kind.GAUGE, "count", "Origins that are healthy"),
+      "origins_healthy", "healthy_origins", Kind.GAUGE, "count", "Healthy origins"),
   ORIGIN_BYTES(
       "origins_capacity_bytes",
       "origins_capacity",
       Kind.GAUGE,
       "bytes",
-      "Size of all origins together"),
+      "Total capacity of all origins"),
   ORIGIN_FREE_BYTES(
       "origins_free_bytes", "origins_free", Kind.GAUGE, "bytes", "Free space of all origins"),
   CATALOG_FREE_BYTES(
@@ -105,9 +105,8 @@ enum MetricDefinition {
       "catalog_free",
       Kind.GAUGE,
       "bytes",
-      "Free space where the catalog of this node lies");
+      "Free space on the embedded database's file system");
 
-  /// How a figure moves.
   enum Kind {
     GAUGE("gauge"),
     COUNTER("counter");
@@ -143,7 +142,7 @@ enum MetricDefinition {
     severity = "";
   }
 
-  /// Issues of one severity.
+  /// Defines the issue counter for one severity.
   MetricDefinition(String severity) {
     metric = "health_issues_total";
     shortName = "health_issues";
@@ -161,12 +160,12 @@ enum MetricDefinition {
     return slots;
   }
 
-  /// Where a sample keeps it.
+  /// Returns this metric's index in a sample array.
   int slot() {
     return SLOTS.getOrDefault(this, 0);
   }
 
-  /// The name in bodies and, behind the prefix, in Prometheus text.
+  /// Returns the name used in REST responses; Prometheus adds [#PREFIX].
   String metric() {
     return metric;
   }
@@ -187,7 +186,7 @@ enum MetricDefinition {
     return severity.isEmpty() ? Map.of() : Map.of("severity", severity);
   }
 
-  /// All figures of that name, with or without prefix and unit suffix.
+  /// Finds the series with this name or alias. The prefix is optional.
   static Optional<List<MetricDefinition>> named(String name) {
     var bare = name.startsWith(PREFIX) ? name.substring(PREFIX.length()) : name;
     var found =

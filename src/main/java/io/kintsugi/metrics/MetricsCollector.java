@@ -40,17 +40,20 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Holds the figures as they are now: told by events, or asked for now and then.
+/// Maintains the current value of each [MetricDefinition] from bus events and by polling other
+/// features. Confined to the metrics event loop.
+///
+/// When a source stops responding, its metrics become unknown and are no longer exported, so
+/// monitoring sees a gap instead of stale values.
 final class MetricsCollector {
   private static final Logger LOG = LoggerFactory.getLogger(MetricsCollector.class);
   private static final int SCANS_MAX = 100;
   private static final long TIMEOUT_MILLIS = 10_000;
 
-  /// A question whose answer takes long is asked seldom: it rests this many times as long.
+  /// The delay between polls is at least this multiple of the last poll's duration.
   private static final int REST_FACTOR = 20;
 
-  /// A node starts its parts one after another: whoever is not there at once is asked again soon,
-  /// and complained of only then.
+  /// Short, because a source may simply not be deployed yet during startup.
   private static final Duration RETRY = Duration.ofSeconds(1);
 
   private static final int TIMEOUT_FAILURES = 3;
@@ -64,17 +67,14 @@ final class MetricsCollector {
   private final Map<String, OriginState> origins = new TreeMap<>();
   private final TreeMap<String, Integer> failures = new TreeMap<>();
 
-  /// Bytes that were given back on each origin, as they were told last.
   private final Map<String, Long> collected = new HashMap<>();
 
-  /// By how much these grew: what an origin that was removed took with it is not missing here, for
-  /// a counter never falls.
+  /// Sum of the per-origin increases, so the counter does not drop when an origin is removed.
   private long collectedBytes;
 
-  /// Whose answers tell a figure.
   private final Map<MetricDefinition, String> tellers = new EnumMap<>(MetricDefinition.class);
 
-  /// Whose answer is being heard.
+  /// The source whose response is being recorded, if any.
   private @Nullable String teller;
 
   private boolean lookingSoon;
@@ -95,7 +95,7 @@ final class MetricsCollector {
     bus.subscribe(ScanContract.SCAN_ENDED, this::ended);
     bus.subscribe(HealContract.HEAL_ENDED, _ -> queueMoved());
     bus.subscribe(OriginContract.ORIGIN_CHANGED, this::changed);
-    poll("standing", CatalogContract.GET_STANDING, new GetStanding(), this::stands);
+    poll("durability", CatalogContract.GET_STANDING, new GetStanding(), this::stands);
     poll("queue", CatalogHealContract.GET_QUEUE, new GetQueue(), this::queued);
     poll("healing", HealContract.GET_HEALING, new GetHealing(), this::heals);
     poll("origins", OriginContract.LIST_ORIGINS, new ListOrigins(), this::lists);
@@ -103,7 +103,6 @@ final class MetricsCollector {
     poll("scans", ScanContract.LIST_SCANS, new ListScans("Scanning", null, SCANS_MAX), this::scans);
   }
 
-  /// Looks again and again how much room is left for the catalog.
   void watch(Supplier<Future<Long>> room) {
     room.get()
         .onComplete(free -> {
@@ -122,14 +121,13 @@ final class MetricsCollector {
           listener.accept(response);
           teller = null;
           if (failures.getOrDefault(name, 0) >= TIMEOUT_FAILURES) {
-            LOG.info("figures of {} come again", name);
+            LOG.info("Metrics source recovered source={}", name);
           }
           failures.remove(name);
         })
         .onFailure(cause -> {
           if (failures.merge(name, 1, Integer::sum) == TIMEOUT_FAILURES) {
-            LOG.info("no figures of {}: {}", name, cause.getMessage());
-            // What they were is not what they are.
+            LOG.info("Metrics source unavailable source={} error={}", name, cause.getMessage());
             tellers.forEach((figure, by) -> {
               if (by.equals(name)) {
                 set(figure, Double.NaN);
@@ -151,8 +149,8 @@ final class MetricsCollector {
     return period.compareTo(RETRY) < 0 ? period : RETRY;
   }
 
-  /// A heal that ended moved the queue: one look soon after, however many ended. A long queue takes
-  /// long to count, and is looked at seldom.
+  /// Refreshes the queue metrics shortly after a heal ends. Refreshes are coalesced, and back off
+  /// when the queue is slow to count.
   private void queueMoved() {
     if (lookingSoon) {
       return;
@@ -198,7 +196,7 @@ final class MetricsCollector {
     }
   }
 
-  /// Of some origins alone no sum can be told.
+  /// Ignores events until the full list is loaded, because the totals would be incomplete.
   private void changed(OriginState origin) {
     if (isKnown(MetricDefinition.ORIGINS)) {
       origins.put(origin.id(), origin);
@@ -295,7 +293,7 @@ final class MetricsCollector {
     now[figure.slot()] = value;
   }
 
-  /// NaN while nobody knows it.
+  /// Returns NaN if the value is unknown.
   double get(MetricDefinition figure) {
     return now[figure.slot()];
   }
@@ -308,7 +306,6 @@ final class MetricsCollector {
     return now.clone();
   }
 
-  /// What did not answer the last times it was asked.
   List<String> silent() {
     return failures.entrySet().stream()
         .filter(entry -> entry.getValue() >= TIMEOUT_FAILURES)
@@ -316,8 +313,6 @@ final class MetricsCollector {
         .toList();
   }
 
-  /// Everything but the figures of the process. What nobody knows now is left out: who watches a
-  /// figure is to notice that it is gone.
   PrometheusTextWriter write() {
     var text = new PrometheusTextWriter();
     for (var figure : MetricDefinition.values()) {

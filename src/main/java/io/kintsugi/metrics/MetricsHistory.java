@@ -6,7 +6,7 @@ import java.time.Instant;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/// The figures of the last day, one sample every few seconds, in a ring of fixed size.
+/// Fixed-size ring buffer of metric samples, used to compute counter increases over a period.
 @Pure
 final class MetricsHistory {
   static final Duration KEPT = Duration.ofHours(24);
@@ -29,8 +29,8 @@ final class MetricsHistory {
     size = Math.min(size + 1, times.length);
   }
 
-  /// How much a counter grew since `start`. Where it fell, its process began anew: what it shows
-  /// then is growth.
+  /// Returns a counter's increase since `start`. As in Prometheus, a decrease is treated as a reset
+  /// to zero.
   double increase(MetricDefinition figure, Instant start, double now) {
     double grown = 0;
     @Nullable Double before = null;
@@ -41,7 +41,7 @@ final class MetricsHistory {
         continue;
       }
       if (times[at].isAfter(start)) {
-        // A counter that had no sample before the period is counted from its first one.
+        // Without a sample before the period, the first sample is the baseline.
         grown += before == null ? 0 : step(before, value);
       }
       before = value;
@@ -53,7 +53,6 @@ final class MetricsHistory {
     return after >= before ? after - before : after;
   }
 
-  /// When the oldest sample was taken; null if there is none.
   @Nullable Instant oldest() {
     return size == 0 ? null : times[Math.floorMod(next - size, times.length)];
   }

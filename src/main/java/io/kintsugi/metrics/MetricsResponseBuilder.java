@@ -14,7 +14,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 
-/// What a question for figures is answered with.
+/// Evaluates a metrics query against the current values and the [MetricsHistory].
 @Pure
 final class MetricsResponseBuilder {
   private MetricsResponseBuilder() {}
@@ -22,7 +22,7 @@ final class MetricsResponseBuilder {
   static MetricValues to(QueryMetrics query, double[] now, MetricsHistory history, Instant end) {
     long keptMillis = MetricsHistory.KEPT.toMillis();
     if (query.periodMillis() < 1 || query.periodMillis() > keptMillis) {
-      throw invalid("period", "must be from 1ms to 24h, as long as figures are kept");
+      throw invalid("period", "must be from 1ms to 24h, the metrics retention period");
     }
     var start = end.minus(Duration.ofMillis(query.periodMillis()));
     var values = new ArrayList<MetricValue>();
@@ -44,7 +44,7 @@ final class MetricsResponseBuilder {
     return new MetricValues(start, end, values);
   }
 
-  /// Of the attempts in the period: what went well for a year hides what fails since yesterday.
+  /// Covers only the queried period, because a lifetime rate would hide recent failures.
   private static double successes(double[] now, MetricsHistory history, Instant start) {
     double healed =
         history.increase(
@@ -69,10 +69,7 @@ final class MetricsResponseBuilder {
     }
     throw invalid(
         "metrics",
-        "has no "
-            + String.join(", ", unknown)
-            + "; known are "
-            + String.join(", ", MetricDefinition.names()));
+        "contains unknown names: " + String.join(", ", unknown) + "; expected any of: " + String.join(", ", MetricDefinition.names()));
   }
 
   private static KintsugiException invalid(String field, String message) {

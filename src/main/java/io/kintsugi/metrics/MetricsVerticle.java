@@ -14,7 +14,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/// Wires the figures to a running node.
+/// Starts metrics collection and serves Prometheus scrapes and metrics queries on the bus.
 public final class MetricsVerticle extends VerticleBase {
   private static final long POLL_MILLIS = 5_000;
   private static final long SAMPLE_MILLIS = 10_000;
@@ -63,7 +63,7 @@ public final class MetricsVerticle extends VerticleBase {
         "metrics",
         "Running",
         env.clock().instant(),
-        silent.isEmpty() ? null : "no figures of " + String.join(", ", silent));
+        silent.isEmpty() ? null : "Metrics unavailable from: " + String.join(", ", silent));
   }
 
   @Override

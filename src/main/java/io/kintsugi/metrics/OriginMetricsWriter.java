@@ -6,14 +6,14 @@ import java.util.Collection;
 import java.util.Map;
 import java.util.function.ToDoubleFunction;
 
-/// The figures that each origin has for itself.
+/// Exports per-origin gauges.
 @Pure
 final class OriginMetricsWriter {
   private static final double MILLIS_PER_SECOND = 1_000;
 
   private OriginMetricsWriter() {}
 
-  /// Some servers do not tell how much room there is, and nobody knows before the first look.
+  /// Capacity is unknown before the first probe, and some servers never report it.
   static boolean tellsRoom(OriginState origin) {
     return origin.totalBytes() > 0 && origin.totalBytes() < Long.MAX_VALUE;
   }
@@ -23,28 +23,28 @@ final class OriginMetricsWriter {
         text,
         origins,
         "origin_healthy",
-        "1 if the origin is healthy and its marker is ours",
+        "1 if the origin is healthy and belongs to this cluster",
         o -> o.health().equals("healthy") && o.marker().equals("ours") ? 1 : 0);
     each(
         text,
         origins,
         "origin_writable",
-        "1 if the origin can be written",
+        "1 if the origin is writable",
         o -> o.writable() ? 1 : 0);
     var told = origins.stream().filter(OriginMetricsWriter::tellsRoom).toList();
-    each(text, told, "origin_capacity_bytes", "Size of the origin", OriginState::totalBytes);
+    each(text, told, "origin_capacity_bytes", "Capacity of the origin", OriginState::totalBytes);
     each(text, told, "origin_free_bytes", "Free space of the origin", OriginState::freeBytes);
     each(
         text,
         origins,
         "origin_latency_p50_seconds",
-        "Median time of the last operations",
+        "Median latency of recent operations",
         o -> o.latencyP50Millis() / MILLIS_PER_SECOND);
     each(
         text,
         origins,
         "origin_latency_p99_seconds",
-        "99th percentile of the time of the last operations",
+        "99th percentile latency of recent operations",
         o -> o.latencyP99Millis() / MILLIS_PER_SECOND);
     each(
         text,

@@ -4,14 +4,12 @@ import io.kintsugi.core.Pure;
 import java.util.Map;
 import java.util.TreeMap;
 
-/// Prometheus text, format 0.0.4: one HELP and TYPE line a family, a blank line behind it, whole
-/// numbers without a point.
+/// Writes Prometheus text format 0.0.4.
 @Pure
 final class PrometheusTextWriter {
   private final StringBuilder text = new StringBuilder();
   private String family = "";
 
-  /// Begins a family, unless it is the one that goes on.
   PrometheusTextWriter family(String name, String type, String help) {
     if (family.equals(name)) {
       return this;
@@ -38,7 +36,6 @@ final class PrometheusTextWriter {
     return sample(pairs.toString(), value);
   }
 
-  /// @param labels as they stand between the braces
   PrometheusTextWriter sample(String labels, double value) {
     text.append(family);
     if (!labels.isEmpty()) {
@@ -68,7 +65,6 @@ final class PrometheusTextWriter {
     return help.replace("\\", "\\\\").replace("\n", "\\n");
   }
 
-  /// What was written so far, and behind it families that somebody else wrote.
   String with(String others) {
     return others.isEmpty() ? text.toString() : text + "\n" + others;
   }

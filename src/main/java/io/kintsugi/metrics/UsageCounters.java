@@ -4,17 +4,16 @@ import io.kintsugi.contract.MetricsContract.Usage;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 
-/// What edges counted, summed up by series. A name that is no series, and one beyond the limit, is
-/// not kept but counted.
+/// Accumulates the counter increments that other features publish on the bus. Malformed increments
+/// and series beyond the limit are dropped and counted.
 final class UsageCounters {
-  /// More than all edges together have; nobody can fill memory with names.
+  /// Bounds memory use; well above the number of series that the node produces.
   private static final int SERIES_MAX = 2_000;
 
   private static final Pattern SERIES =
       Pattern.compile("([a-z][a-z0-9_]{0,99})(?:\\{((?:[a-z_]+=\"[^\"\\\\\\n]{0,200}\",?)*)})?");
   private static final Pattern SOURCE = Pattern.compile("[a-z][a-z0-9]{0,31}");
 
-  /// A series of one source, ordered so that a family stays together.
   private record Series(String family, String labels, String source) implements Comparable<Series> {
     @Override
     public int compareTo(Series other) {
@@ -57,7 +56,7 @@ final class UsageCounters {
     text.family(
             MetricDefinition.PREFIX + "usage_dropped_total",
             "counter",
-            "Counts that could not be understood")
+            "Counter increments dropped as malformed or over the series limit")
         .sample("", (double) dropped);
   }
 }

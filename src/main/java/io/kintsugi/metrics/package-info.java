@@ -1,5 +1,5 @@
-/// Figures of the whole node: gathered from events and by asking now and then, kept for a day, told
-/// as numbers or as Prometheus text.
+/// Collects node-wide metrics, retains 24 hours of samples, and serves queries and Prometheus
+/// scrapes.
 @NullMarked
 package io.kintsugi.metrics;
 

@@ -28,9 +28,8 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// Copies objects: reads them verified like anybody else, and writes them anew.
+/// Copies objects and parts by reading verified data from the source and writing new segments.
 final class CopyObjectHandler {
-  /// How often a copy of an object onto itself reads it, because it was overwritten meanwhile.
   private static final int TRIES_MAX = 5;
 
   private final DataPathContext shop;
@@ -39,7 +38,7 @@ final class CopyObjectHandler {
   private final WritePipeline writes;
   private final ObjectCommitter commits;
 
-  /// Requests whose askers wait to hear what became of them.
+  /// The copies whose callers still wait for a response.
   private final Set<String> awaited = new HashSet<>();
 
   CopyObjectHandler(
@@ -80,8 +79,8 @@ final class CopyObjectHandler {
         && copy.sourceKey().equals(copy.key());
   }
 
-  /// Gives an object another description. Bytes that were stored while the old ones were read must
-  /// not give way to those again, nor may what was deleted come back.
+  /// Copies an object onto itself. The commit is conditional on the ETag that was read, so that a
+  /// concurrent overwrite or delete is not undone.
   private Future<Stored> describeAnew(CopyObject copy, int tries) {
     return source(copy)
         .compose(entry -> require(entry, copy.condition()))
@@ -95,7 +94,7 @@ final class CopyObjectHandler {
                       ? describeAnew(copy, tries - 1)
                       : Future.failedFuture(
                           KintsugiException.of(
-                              FailureCode.CONFLICT, "the object changes all the time"));
+                              FailureCode.CONFLICT, "Cannot copy the object onto itself because it is being modified concurrently. Retry the request."));
                 }));
   }
 
@@ -143,12 +142,12 @@ final class CopyObjectHandler {
     return awaiting(copy.requestId(), stored);
   }
 
-  /// A reader is content with what is there; a part would be shorter than its maker believes.
+  /// Unlike a GET, a part copy must not silently truncate its range.
   private static Future<ObjectEntry> requireWithin(ObjectEntry entry, @Nullable Long last) {
     long sizeBytes = entry.info().sizeBytes();
     return last == null || last < sizeBytes
         ? Future.succeededFuture(entry)
-        : Future.failedFuture(GetObjectHandler.outside(sizeBytes, "the range leaves the object"));
+        : Future.failedFuture(GetObjectHandler.outside(sizeBytes, "The copy range extends beyond the source object"));
   }
 
   private Future<PartStored> copyPart(
@@ -176,7 +175,7 @@ final class CopyObjectHandler {
     }
     return Future.failedFuture(
         KintsugiException.of(
-            FailureCode.PRECONDITION_FAILED, "the source is not as expected", "what", "source"));
+            FailureCode.PRECONDITION_FAILED, "The copy source does not match the precondition", "what", "source"));
   }
 
   private static boolean holds(WritePrecondition condition, String etag) {
@@ -186,7 +185,6 @@ final class CopyObjectHandler {
         && (noneMatch == null || (!noneMatch.equals("*") && !noneMatch.equals(etag)));
   }
 
-  /// A body that is read from another object.
   private abstract class Read<A> implements WritePipeline.Body<A> {
     private final ObjectEntry entry;
     private final SegmentRangeResolver.Satisfiable range;
@@ -215,7 +213,7 @@ final class CopyObjectHandler {
       return fed.future().onComplete(_ -> reader.close());
     }
 
-    /// A chain of futures would grow with the object; this one starts anew for each stripe.
+    /// Uses callbacks because a chain of futures would grow with the object size.
     private void advance(ObjectDataReader reader, ObjectDataWriter writer, Promise<Void> fed) {
       reader
           .next()

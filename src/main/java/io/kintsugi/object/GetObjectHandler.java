@@ -24,8 +24,9 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/// Gives objects out. The head is answered once the first bytes were verified, so that an object
-/// that is lost is refused in words.
+/// Serves object reads from shards and falls back to the offline cache. It responds only after the
+/// first stripe is verified, so that an unreadable object yields an error instead of a truncated
+/// body.
 final class GetObjectHandler {
   private final DataPathContext shop;
   private final OfflineCacheClient copies;
@@ -46,7 +47,7 @@ final class GetObjectHandler {
                 .compose(range -> read(entry, range, get.into())));
   }
 
-  /// Who could only be told after all retries that his shards are away is given a copy at once.
+  /// Tries the cache first if the origins are known to be down, to avoid waiting for all retries.
   private Future<Reading> read(
       ObjectEntry entry, SegmentRangeResolver.Satisfiable range, StreamTicket into) {
     return isOutOfReach(entry)
@@ -58,7 +59,6 @@ final class GetObjectHandler {
                     : Future.failedFuture(cause));
   }
 
-  /// Whether so many origins of a segment are known to be ill that the others cannot give it.
   private boolean isOutOfReach(ObjectEntry entry) {
     return entry.segments().stream()
         .anyMatch(segment ->
@@ -75,7 +75,7 @@ final class GetObjectHandler {
     return state != null && OriginRank.of(state).tier() == OriginRank.Tier.UNHEALTHY;
   }
 
-  /// @param wanted null: all of it
+  /// @param range limits the returned segments, or null for the entire object
   Future<ObjectEntry> find(
       String bucket, String key, @Nullable String versionId, @Nullable Wanted wanted) {
     return shop.origins()
@@ -95,7 +95,7 @@ final class GetObjectHandler {
       case SegmentRangeResolver.Malformed(String reason) ->
           Future.failedFuture(KintsugiException.of(FailureCode.INVALID_REQUEST, reason));
       case SegmentRangeResolver.Unsatisfiable() ->
-          Future.failedFuture(outside(sizeBytes, "the range misses the object"));
+          Future.failedFuture(outside(sizeBytes, "The requested range is outside the object"));
     };
   }
 
@@ -150,7 +150,7 @@ final class GetObjectHandler {
         });
   }
 
-  /// Of a part of an object no copy is made.
+  /// Only complete reads are cached.
   private Future<Optional<CacheWriteTee>> tee(
       ObjectEntry entry, SegmentRangeResolver.Satisfiable range) {
     long sizeBytes = entry.info().sizeBytes();
@@ -169,7 +169,7 @@ final class GetObjectHandler {
         .anyMatch(state -> state != null && !state.kind().equals("local"));
   }
 
-  /// Bytes on their way from a reader to whoever asked for them, as fast as they are taken.
+  /// Streams data from the reader to the client and the cache, with backpressure.
   private static final class Outflow {
     private final ObjectDataReader reader;
     private final ByteStreamSink sink;
@@ -184,7 +184,7 @@ final class GetObjectHandler {
           .onComplete(_ -> {
             over = true;
             if (tee != null) {
-              tee.abort("the read was broken off");
+              tee.abort("The read was aborted");
             }
           });
     }
@@ -205,7 +205,7 @@ final class GetObjectHandler {
         return;
       }
       if (tee != null) {
-        // Neither of two receivers knows when the other has done.
+        // Two receivers share these buffers, so neither may return them to the pool.
         pieces.forEach(BufferLease::keep);
         tee.write(pieces);
       }

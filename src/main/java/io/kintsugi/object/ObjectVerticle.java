@@ -23,12 +23,14 @@ import io.vertx.core.buffer.Buffer;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// The data path: puts, gets and copies objects. Each instance has its own write session and its
-/// own share of memory.
+/// Runs the object data path: put, get, copy and restripe. Each instance has its own write session
+/// and memory budget.
 ///
-/// Configuration: `keyFile`, the file of the cluster key; `streamBudgetBytes`, what all streams of
-/// one instance may hold in memory, by default an instance's share of a quarter of the heap;
-/// `packs`, false to give every shard a file of its own.
+/// Configuration:
+/// - `keyFile`: the file that contains the cluster key.
+/// - `streamBudgetBytes`: the memory budget per instance. By default all instances share a quarter
+///   of the heap.
+/// - `packs`: false to store every shard in its own file.
 public final class ObjectVerticle extends VerticleBase {
   private static final int HEAP_SHARE = 4;
 
@@ -95,7 +97,7 @@ public final class ObjectVerticle extends VerticleBase {
     bus.handle(ObjectContract.COPY_OBJECT, copies::copyObject);
     bus.handle(ObjectContract.COPY_PART, copies::copyPart);
     bus.handle(ObjectContract.RELAY_SEGMENT, new RestripeHandler(shop)::relay);
-    // The first PUT should find a session; without a catalog yet, it opens one itself.
+    // Open a session ahead of the first PUT, which tries again if the catalog is not ready yet.
     opened.take();
     return bus.registered();
   }

@@ -23,14 +23,15 @@ import java.time.Instant;
 import java.util.HashSet;
 import java.util.Set;
 
-/// Takes bodies in. A body gets no credit before its first segment has its places.
+/// Stores objects and parts from streamed request bodies. A body gets no credit until its first
+/// segment is ready for writing.
 final class PutObjectHandler {
   private final DataPathContext shop;
   private final WriteJobFactory jobs;
   private final WritePipeline writes;
   private final ObjectCommitter commits;
 
-  /// Bodies of which somebody waits to hear what became of them.
+  /// The bodies whose callers still wait for a response.
   private final Set<StreamOffer> awaited = new HashSet<>();
 
   PutObjectHandler(
@@ -81,7 +82,6 @@ final class PutObjectHandler {
         .onComplete(_ -> awaited.remove(put.body()));
   }
 
-  /// A body that somebody sends.
   private abstract class Sent<A> implements WritePipeline.Body<A> {
     private final StreamOffer offer;
 
@@ -99,7 +99,7 @@ final class PutObjectHandler {
       return ended.future().onFailure(cause -> body.cancel(KintsugiException.from(cause)));
     }
 
-    /// While the writer is busy the body is paused, so that neither bytes nor the end arrive.
+    /// Pauses the body while the writer is busy, which also defers the end of the stream.
     private void hand(
         Buffer bytes, ByteStreamSource body, ObjectDataWriter writer, Promise<Void> ended) {
       var ready = writer.write(bytes);

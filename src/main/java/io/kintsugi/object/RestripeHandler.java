@@ -45,15 +45,17 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Writes a segment anew that was written narrower than its bucket wants, or with fewer copies: the
-/// same bytes and the same manifest but for its layout, under a write id of its own. The old one
-/// stays until the catalog has swapped them, and for the grace after that.
+/// Rewrites a segment that has fewer shards or replicas than its bucket requires.
+///
+/// The new segment has the same data and manifest, but a new layout and write id. It is read back
+/// before the catalog swaps it in. The old segment remains until the GC grace period after the swap
+/// has passed.
 final class RestripeHandler {
   private static final Logger LOG = LoggerFactory.getLogger(RestripeHandler.class);
   private static final int STRIPES_HELD = 4;
   private static final int FOOTER_GUESS_BYTES = 1024;
 
-  /// Nothing is gained by a layout that is as narrow as the old one.
+  /// Restriping never degrades the layout, because the result might be no wider than the original.
   private static final String REFUSE = "refuse";
 
   private final DataPathContext shop;
@@ -80,7 +82,8 @@ final class RestripeHandler {
         });
   }
 
-  /// Of copies those count that are there: some may have been given up.
+  /// For replicated segments, counts the actual locations, because some replicas may have been
+  /// dropped.
   private static boolean isWideEnough(RelaySegment request, ErasureLayout wanted) {
     var segment = request.segment();
     var layout = segment.layout();
@@ -117,8 +120,8 @@ final class RestripeHandler {
             });
   }
 
-  /// The old segment dies with the swap: the new one must survive as many losses from its first
-  /// moment on, even where a write is acknowledged with less.
+  /// The swap retires the old segment, so the new one must immediately tolerate as many losses,
+  /// even if the normal write quorum is lower.
   private static WriteLayoutDecision.Write safe(
       RelaySegment request, WriteLayoutDecision.Write write) {
     var old = request.segment();
@@ -130,7 +133,8 @@ final class RestripeHandler {
     return new WriteLayoutDecision.Write(layout, Math.max(write.needed(), needed));
   }
 
-  /// The number with which it was written: a completed upload counts its pieces anew.
+  /// Returns the hash of the original write. It comes from the manifest, because completing an
+  /// upload renumbers its segments.
   private static long keySpread(SegmentManifest manifest) {
     var draft = manifest.draft();
     var upload = draft.upload();
@@ -138,7 +142,6 @@ final class RestripeHandler {
     return PlacementHash.of(draft.bucket(), draft.key(), number);
   }
 
-  /// How it is to be written.
   private record Anew(
       Bucket bucket,
       SegmentManifest manifest,
@@ -170,7 +173,8 @@ final class RestripeHandler {
                 .take()
                 .compose(session -> {
                   var hold = session.hold();
-                  // Whatever is thrown on the way must not keep the hold.
+                  // Starting from a future ensures that a thrown exception also releases the
+                  // reservation.
                   return Future.succeededFuture()
                       .compose(_ -> write(source, anew, hold))
                       .compose(segment -> requireWider(request, segment))
@@ -180,7 +184,7 @@ final class RestripeHandler {
                 .onComplete(_ -> permit.release()));
   }
 
-  /// The segment alone, as an object to be read.
+  /// Presents the segment as a single-segment object for the reader.
   private static ObjectEntry entry(RelaySegment request) {
     var segment = request.segment();
     var info =
@@ -189,13 +193,13 @@ final class RestripeHandler {
         request.bucket(), request.key(), request.versionId(), info, List.of(segment));
   }
 
-  /// What shares files places itself once more when its bytes are there.
+  /// Packed segments are placed again when they are sent, which can narrow their layout.
   private static Future<Segment> requireWider(RelaySegment request, Segment anew) {
     return isWideEnough(request, anew.layout())
         ? Future.failedFuture(
             KintsugiException.of(
                 FailureCode.UNAVAILABLE,
-                "fewer origins can be written than when it was begun",
+                "Cannot widen the segment: origins became unwritable during the restripe",
                 "what",
                 "origins"))
         : Future.succeededFuture(anew);
@@ -234,7 +238,7 @@ final class RestripeHandler {
         .compose(this::verified);
   }
 
-  /// A part, and an object that is one segment, is told by its MD5 what its bytes were.
+  /// Compares the data with the manifest's MD5, which covers parts and single-segment objects.
   private static Future<Void> requireSame(SegmentManifest manifest, String md5) {
     var segment = manifest.draft().segment();
     var etag = segment.last() && segment.offset() == 0 ? manifest.etag() : null;
@@ -243,10 +247,10 @@ final class RestripeHandler {
         ? Future.succeededFuture()
         : Future.failedFuture(
             KintsugiException.of(
-                FailureCode.CORRUPT, "its bytes do not hash to what its manifest says of them"));
+                FailureCode.CORRUPT, "Cannot restripe the segment: its data does not match the MD5 in its manifest"));
   }
 
-  /// A chain of futures would grow with the segment; this one starts anew for each stripe.
+  /// Uses callbacks because a chain of futures would grow with the segment size.
   private static void advance(ObjectDataReader reader, SegmentSink writer, Promise<Void> fed) {
     reader
         .next()
@@ -270,7 +274,7 @@ final class RestripeHandler {
     return writer.ready().compose(_ -> give(pieces, at + 1, writer));
   }
 
-  /// Every shard that landed is read back before it counts.
+  /// Reads back every durable shard.
   private Future<Segment> verified(Segment segment) {
     var looks =
         segment.locations().stream()
@@ -296,7 +300,7 @@ final class RestripeHandler {
                 : Future.failedFuture(
                     KintsugiException.of(
                         FailureCode.UNAVAILABLE,
-                        "origin " + at.originId() + " reads back " + finding.evidence(),
+                        "Read-back verification failed on origin " + at.originId() + ": " + finding.evidence(),
                         "what",
                         "origin")));
   }
@@ -318,7 +322,7 @@ final class RestripeHandler {
         .onFailure(cause -> {
           var failure = KintsugiException.from(cause);
           if (DeadlineRetry.isUnknown(failure)) {
-            // It may have happened: its session's low water never passes it.
+            // The swap may have committed, so the low-water mark must not pass it.
             shop.sessions().retire(session);
             return;
           }
@@ -335,7 +339,7 @@ final class RestripeHandler {
         .addKeyValue("bucket", request.bucket())
         .addKeyValue("object", request.key())
         .log(
-            "relaid writeId={} from={} to={} as={} swapped={}",
+            "Segment restriped writeId={} from={} to={} newWriteId={} swapped={}",
             request.segment().writeId(),
             request.segment().layout(),
             segment.layout(),

@@ -1,4 +1,5 @@
-/// The data path: cuts bodies into shards, puts them on origins, and reads them back verified.
+/// The object data path: erasure-codes objects into shards on origins and verifies them on every
+/// read.
 @NullMarked
 package io.kintsugi.object;
 

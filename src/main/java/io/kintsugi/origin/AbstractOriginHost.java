@@ -18,7 +18,8 @@ import io.vertx.core.VerticleBase;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/// What the host of any origin does, whatever lies there.
+/// Base verticle for one origin. Manages its lifecycle and handles the health and statistics
+/// requests common to shard and file origins.
 abstract class AbstractOriginHost<O extends MonitoredOrigin> extends VerticleBase
     implements HostedOrigin {
   private final OriginConfig settings;
@@ -34,10 +35,10 @@ abstract class AbstractOriginHost<O extends MonitoredOrigin> extends VerticleBas
     this.driver = driver;
   }
 
-  /// The origin, before anybody looked at it.
+  /// Creates the origin without probing it.
   abstract O make(OriginContext means);
 
-  /// Looks at it and answers for it.
+  /// Runs the first probe and registers the role-specific request handlers.
   abstract Future<?> serve(OriginContext means, O origin);
 
   OriginConfig.Member member() {
@@ -54,7 +55,7 @@ abstract class AbstractOriginHost<O extends MonitoredOrigin> extends VerticleBas
     means = given;
     var origin = make(given);
     served = origin;
-    // Before anybody is told how it is.
+    // Restore the override before the first state is published.
     return new HealthOverride(given.env(), origin)
         .recall()
         .compose(forced ->

@@ -15,7 +15,8 @@ import io.kintsugi.origin.sync.FileSyncRequestHandler;
 import io.vertx.core.Future;
 import java.util.function.Consumer;
 
-/// Answers for one origin that holds plain files, at `...@<its id>`.
+/// The verticle for one file origin. Handles file read, write and sync requests addressed to its
+/// id.
 final class FileOriginHost extends AbstractOriginHost<FileOrigin> {
   private final Consumer<OriginState> listener;
 

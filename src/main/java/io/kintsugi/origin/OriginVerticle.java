@@ -54,12 +54,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The origins of this node: hosts one child for each, knows how they fare, and says where shards
-/// may go.
+/// Entry point of the origin feature. Deploys a child verticle per origin, publishes state changes
+/// and handles placement requests.
 public final class OriginVerticle extends VerticleBase {
   private static final Logger LOG = LoggerFactory.getLogger(OriginVerticle.class);
 
-  /// What others made of the catalog is noticed so late at most.
+  /// The longest delay before changes that others made in the catalog take effect.
   private static final Duration RELOAD = Duration.ofSeconds(10);
 
   private final DriverFactory kinds;
@@ -121,7 +121,8 @@ public final class OriginVerticle extends VerticleBase {
         });
   }
 
-  /// Where the key verifies one marker it is the right one, and what it does not verify is damaged.
+  /// Fails startup if the cluster key is wrong. If the key verifies any marker, it is correct and
+  /// the other markers are damaged.
   private static void requireKey(List<OriginState> origins) {
     if (origins.stream().anyMatch(origin -> origin.marker().equals(Mark.OURS.word()))) {
       return;
@@ -132,7 +133,7 @@ public final class OriginVerticle extends VerticleBase {
         .ifPresent(origin -> {
           throw KintsugiException.of(
               FailureCode.CONFLICT,
-              "origin " + origin.id() + " at " + origin.path() + ": " + origin.reason(),
+              "Cannot start origin " + origin.id() + " at " + origin.path() + ": " + origin.reason(),
               "what",
               "keyFile");
         });
@@ -143,7 +144,7 @@ public final class OriginVerticle extends VerticleBase {
     registry
         .reload()
         .onFailure(
-            cause -> LOG.debug("origins not read again: {}", KintsugiException.from(cause).text()));
+            cause -> LOG.debug("Failed to reload origins error={}", KintsugiException.from(cause).text()));
   }
 
   private Future<KeyRing> key(Path file) {
@@ -154,7 +155,7 @@ public final class OriginVerticle extends VerticleBase {
             Future.failedFuture(
                 KintsugiException.of(
                     FailureCode.INVALID_REQUEST,
-                    "the cluster key cannot be read: " + cause.getMessage(),
+                    "Cannot read the cluster key: " + cause.getMessage(),
                     "what",
                     "keyFile")))
         .map(OriginVerticle::parse);
@@ -165,7 +166,7 @@ public final class OriginVerticle extends VerticleBase {
       return KeyRing.of(ClusterKey.parse(content.toString(StandardCharsets.US_ASCII).strip()));
     } catch (IllegalArgumentException e) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "not a cluster key: " + e.getMessage(), "what", "keyFile");
+          FailureCode.INVALID_REQUEST, "Invalid cluster key: " + e.getMessage(), "what", "keyFile");
     }
   }
 
@@ -183,7 +184,7 @@ public final class OriginVerticle extends VerticleBase {
     var before = states.put(state.id(), state);
     if (before == null || !isSame(before, state)) {
       LOG.info(
-          "origin={} health={} marker={} writable={} reason={}",
+          "Origin state changed origin={} health={} marker={} writable={} reason={}",
           state.id(),
           state.health(),
           state.marker(),
@@ -193,12 +194,12 @@ public final class OriginVerticle extends VerticleBase {
     }
   }
 
-  /// That none is left to turn to is told once, until one is.
+  /// Publishes one event per outage of all shard origins.
   private void tellWhetherDown(RuntimeEnvironment env, List<OriginState> ofShards) {
     boolean isDown = OriginRouter.isDown(ofShards);
     if (isDown && !down) {
       var origins = OriginRouter.order(ofShards);
-      LOG.error("all origins are unhealthy, the least bad first: {}", origins);
+      LOG.error("All origins are unhealthy fallbackOrder={}", origins);
       env.bus()
           .publish(
               OriginHealthContract.ALL_ORIGINS_UNHEALTHY,
@@ -207,7 +208,7 @@ public final class OriginVerticle extends VerticleBase {
     down = isDown;
   }
 
-  /// Room and latency change all the time and are no news.
+  /// Ignores free space and latency, which change constantly.
   private static boolean isSame(OriginState a, OriginState b) {
     return a.health().equals(b.health())
         && a.marker().equals(b.marker())
@@ -235,7 +236,7 @@ public final class OriginVerticle extends VerticleBase {
       RuntimeEnvironment env, RpcMethod<Q, A> call, String originId, Q request) {
     if (!states.containsKey(originId)) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.NOT_FOUND, "no origin " + originId, "what", "origin"));
+          KintsugiException.of(FailureCode.NOT_FOUND, "Origin " + originId + " does not exist", "what", "origin"));
     }
     return env.bus().request(call.at(originId), request);
   }

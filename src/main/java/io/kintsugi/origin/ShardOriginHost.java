@@ -56,7 +56,8 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/// Answers for one origin, at `...@<its id>`.
+/// The verticle for one shard origin. Handles shard, pack, garbage collection and journal requests
+/// addressed to its id.
 final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
   private final KeyRing keys;
   private final Consumer<OriginState> listener;
@@ -197,7 +198,7 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
     origin.requireOurs(request.incarnation());
     if (request.bytesPerSecond() < 0) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "not a rate: " + request.bytesPerSecond());
+          FailureCode.INVALID_REQUEST, "Rate limit must not be negative: " + request.bytesPerSecond());
     }
     var pace = new ByteRateLimiter(request.bytesPerSecond(), origin.env().nanos());
     return ShardVerifier.at(
@@ -207,7 +208,7 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
   private static Future<EmptyResponse> verify(ShardOrigin origin, VerifyExtent request) {
     origin.requireOurs(request.incarnation());
     if (!StoragePaths.isLeaf(request.leaf()) || request.bytesPerSecond() < 0) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "not a leaf: " + request.leaf());
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Invalid partition " + request.leaf() + " or rate limit " + request.bytesPerSecond());
     }
     new PartitionVerifier(origin, request, origin.env().streams().connect(request.into())).start();
     return Future.succeededFuture(new EmptyResponse());
@@ -224,7 +225,7 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
                 .map(Leaves::new));
   }
 
-  /// A listing has no other source, so it is tried again; here, and nowhere else.
+  /// A listing cannot fail over to another origin, so it is retried here. Callers do not retry.
   private static <T> Future<T> listed(ShardOrigin origin, Supplier<Future<T>> listing) {
     return RetryPolicy.run(
         origin.env(), RetryPolicy.DELAYS, () -> origin.guarded(IoOperationType.LIST, listing));

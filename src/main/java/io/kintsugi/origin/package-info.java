@@ -1,5 +1,5 @@
-/// The places where shards lie: enrolment, health, placement, streams, and verification next to the
-/// bytes.
+/// Origins, the storage backends of a node: registration, health, placement, I/O and verification.
+/// A shard origin stores shards; a file origin exposes existing user files.
 @NullMarked
 package io.kintsugi.origin;
 

@@ -33,7 +33,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Holds the policies, changes them one change at a time, and tells everybody.
+/// Holds the current policies. Updates run one at a time: each is validated, saved to the catalog
+/// and then published on the bus. Confined to the policy event loop.
 final class PolicyManager {
   private static final Logger LOG = LoggerFactory.getLogger(PolicyManager.class);
 
@@ -45,7 +46,7 @@ final class PolicyManager {
     this.env = env;
   }
 
-  /// Reads what the catalog has; what it lacks gets its default and is saved.
+  /// Loads the policies from the catalog and saves defaults for any that are missing.
   Future<Void> load() {
     var bus = env.bus();
     return bus.request(CatalogOriginContract.GET_CLUSTER, new GetCluster())
@@ -77,17 +78,17 @@ final class PolicyManager {
             _ -> system == null ? save("system", adopted.system(), 0) : Future.succeededFuture());
   }
 
-  /// Reads the catalog again once it is in use: what was assumed while it was not is forgotten.
+  /// Reloads when the catalog fence is lifted, replacing the defaults used in the meantime.
   void guardMoved(GuardState guard) {
     if (guard.isFree()) {
       load()
           .onSuccess(_ -> publish())
           .onFailure(
-              cause -> LOG.warn("policies not read: {}", KintsugiException.from(cause).text()));
+              cause -> LOG.warn("Failed to load policies error={}", KintsugiException.from(cause).text()));
     }
   }
 
-  /// While the catalog is not in use nothing can be saved, and the defaults will do.
+  /// A fenced catalog rejects writes; the defaults apply until the fence is lifted.
   private static Future<Void> unlessHeld(Throwable cause) {
     return "catalog".equals(KintsugiException.from(cause).detail("what"))
         ? Future.succeededFuture()
@@ -96,7 +97,7 @@ final class PolicyManager {
 
   private Policies policies() {
     if (policies == null) {
-      throw KintsugiException.of(FailureCode.UNAVAILABLE, "the policies are not read yet");
+      throw KintsugiException.of(FailureCode.UNAVAILABLE, "Policies are not loaded yet");
     }
     return policies;
   }
@@ -163,8 +164,8 @@ final class PolicyManager {
     });
   }
 
-  /// One change after another, so that each sees the one before. After one that failed half-way the
-  /// catalog is read again: it is the truth.
+  /// Runs an update after the previous one. If it may have been partly saved, the policies are
+  /// reloaded from the catalog.
   private Future<Policies> inTurn(Supplier<Future<Policies>> change) {
     var mine =
         last.transform(_ -> attempt(change))
@@ -191,7 +192,7 @@ final class PolicyManager {
   private Future<Policies> become(Policies next) {
     policies = next;
     LOG.info(
-        "policies changed scan=v{} heal=v{} system={}",
+        "Policies changed scan=v{} heal=v{} system={}",
         next.scan().version(),
         next.heal().version(),
         next.system().status());
@@ -223,7 +224,7 @@ final class PolicyManager {
     if (wanted != null && wanted != version) {
       throw new KintsugiException(
           FailureCode.PRECONDITION_FAILED,
-          "the %s policy is at version %d, not %d; read it again".formatted(name, version, wanted),
+          "The %s policy is at version %d, not %d. Fetch it again and retry.".formatted(name, version, wanted),
           Map.of("what", "policy", "version", Long.toString(version)));
     }
   }

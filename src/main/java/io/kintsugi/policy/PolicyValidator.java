@@ -18,7 +18,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// What a policy may say, and what becomes of one when a change is asked for.
+/// Defines the default policies, merges partial updates into them and validates the result.
 @Pure
 final class PolicyValidator {
   static final Set<String> MODES = Set.of("Quick", "Normal", "Deep");
@@ -31,12 +31,10 @@ final class PolicyValidator {
   private static final int BUCKETS_MAX = 1_000;
   private static final String BUCKET_NAME = "\\.?[a-z0-9][a-z0-9.-]{1,62}";
 
-  /// One thing that is wrong with a change.
   record Objection(String field, String message) {}
 
   private PolicyValidator() {}
 
-  /// The policies of a node that was never told anything.
   static Policies defaults(String systemId, Instant now) {
     return new Policies(
         new ScanPolicy(1, "Normal", Duration.ofHours(24).toMillis(), 0.1, 0, 4, false, List.of()),
@@ -84,7 +82,7 @@ final class PolicyValidator {
         or(change.rebuildAfterMillis(), old.rebuildAfter()));
   }
 
-  /// The scan policy after a start of the system; the very same if the start says nothing of it.
+  /// Returns `old` unchanged if the request has no scan settings.
   static ScanPolicy start(ScanPolicy old, StartSystem start) {
     if (start.defaultScanMode() == null && start.scanIntervalMillis() == null) {
       return old;
@@ -102,7 +100,7 @@ final class PolicyValidator {
             null));
   }
 
-  /// The heal policy after a start of the system; the very same if the start says nothing of it.
+  /// Returns `old` unchanged if the request has no heal settings.
   static HealPolicy start(HealPolicy old, StartSystem start) {
     if (start.maxWorkers() == null && start.queueCapacity() == null) {
       return old;
@@ -163,7 +161,7 @@ final class PolicyValidator {
         list,
         buckets.size() <= BUCKETS_MAX,
         "priority_buckets",
-        "at most " + BUCKETS_MAX + " names");
+        "must have at most " + BUCKETS_MAX + " names");
     for (var bucket : buckets) {
       check(
           list,

@@ -6,7 +6,7 @@ import io.kintsugi.core.VertxEnvironment;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 
-/// Wires the policies to a running node.
+/// Loads the policies and registers the [PolicyContract] handlers.
 public final class PolicyVerticle extends VerticleBase {
   @Override
   public Future<?> start() {

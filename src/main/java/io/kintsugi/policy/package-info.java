@@ -1,5 +1,4 @@
-/// What people want of scanning and healing: validated, versioned, kept in the catalog, applied at
-/// once.
+/// Validates, stores and publishes the scan and heal policies.
 @NullMarked
 package io.kintsugi.policy;
 

@@ -31,8 +31,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// What happens to every request: it gets an id, is checked, answered, counted. Whatever fails
-/// comes out here as an error with a stable code.
+/// The stages shared by all REST requests: request id, access check, dispatch, response encoding
+/// and metrics. Converts every failure to an error response with a stable code.
 final class RestRequestPipeline {
   private static final Logger LOG = LoggerFactory.getLogger(RestRequestPipeline.class);
   private static final String JSON = "application/json";
@@ -47,7 +47,7 @@ final class RestRequestPipeline {
 
   private static final ErrorResponse BADLY_ENCODED =
       ErrorResponse.of(
-          BAD_REQUEST, RestErrorCode.INVALID_REQUEST, "the path or query is badly encoded");
+          BAD_REQUEST, RestErrorCode.INVALID_REQUEST, "The path or query is badly encoded");
 
   private final RuntimeEnvironment env;
   private final HttpRequestMetrics tally;
@@ -57,7 +57,6 @@ final class RestRequestPipeline {
     this.tally = tally;
   }
 
-  /// First for every request.
   void arrive(RoutingContext context) {
     var trace = TraceContext.fresh();
     TraceContext.set(trace);
@@ -71,7 +70,7 @@ final class RestRequestPipeline {
     }
   }
 
-  /// The router would fail in the middle of looking for the path, and log it as a fault of ours.
+  /// Checked up front, because the router would log a decoding failure as a server error.
   private static boolean isDecodable(RoutingContext context) {
     try {
       return context.normalizedPath() != null && context.request().params() != null;
@@ -86,14 +85,13 @@ final class RestRequestPipeline {
     int status = context.response().getStatusCode();
     tally.request(request.method().name(), status, nanos);
     LOG.debug(
-        "method={} path={} status={} micros={}",
+        "Request completed: method={} path={} status={} micros={}",
         request.method(),
         request.path(),
         status,
         nanos / 1_000);
   }
 
-  /// Lets only those through whom the route means.
   void admit(RoutingContext context, RestRoute route) {
     var request = context.request();
     context.put(LIMIT, route.takes().limitBytes());
@@ -101,7 +99,7 @@ final class RestRequestPipeline {
       if (route.access() == RestRoute.Access.LOCAL) {
         if (!LocalAccessPolicy.isLocal(request)) {
           throw KintsugiException.of(
-              FailureCode.AUTH_ERROR, "only programs on this machine may call without a token");
+              FailureCode.AUTH_ERROR, "Only local clients may call this endpoint without a token");
         }
         LocalAccessPolicy.requireOurs(request.authority(), request.getHeader(HttpHeaders.ORIGIN));
       }
@@ -111,12 +109,11 @@ final class RestRequestPipeline {
     }
   }
 
-  /// Sends a request away whose body was not read.
   void refuseUnread(RoutingContext context, KintsugiException why) {
     failUnread(context, ErrorResponse.of(why));
   }
 
-  /// Answers a request to a path that is served, if by this method.
+  /// Invokes the route for the request's method, or responds with 405.
   void answer(RoutingContext context, Map<String, RestRoute> byMethod) {
     var method = context.request().method().name();
     var route = byMethod.get(method.equals("HEAD") ? "GET" : method);
@@ -127,7 +124,7 @@ final class RestRequestPipeline {
           ErrorResponse.of(
                   METHOD_NOT_ALLOWED,
                   RestErrorCode.INVALID_REQUEST,
-                  method + " is not served at this path; " + allowed + " is")
+                  "Method " + method + " is not allowed for this path. Allowed: " + allowed)
               .with("allow", allowed)
               .header("Allow", allowed));
       return;
@@ -138,7 +135,7 @@ final class RestRequestPipeline {
           ErrorResponse.of(
               UNSUPPORTED_TYPE,
               RestErrorCode.INVALID_REQUEST,
-              "a body must be JSON and say so: add the header Content-Type: application/json"));
+              "The body must be JSON. Add the header Content-Type: application/json"));
       return;
     }
     var asked = new RestRequest(context);
@@ -175,10 +172,10 @@ final class RestRequestPipeline {
     return bare.toLowerCase(Locale.ROOT).equals(JSON);
   }
 
-  /// What a client did wrong is its own affair; what this node could not do stands in the log.
+  /// Only server errors are logged.
   private static ErrorResponse told(
       RoutingContext context, Map<String, String> subject, Throwable cause) {
-    // The query is decoded only when it is first asked for.
+    // Vert.x decodes the query lazily.
     if (cause instanceof HttpException http && http.getStatusCode() == BAD_REQUEST) {
       return BADLY_ENCODED;
     }
@@ -201,7 +198,6 @@ final class RestRequestPipeline {
     return response;
   }
 
-  /// A path nobody serves.
   void lost(RoutingContext context, Iterable<RestRoute> routes) {
     var path = context.request().path();
     var served = new java.util.ArrayList<String>();
@@ -210,12 +206,11 @@ final class RestRequestPipeline {
     fail(
         context,
         ErrorResponse.of(
-                NOT_FOUND, RestErrorCode.NOT_FOUND, "nothing is served at this path; near: " + near)
+                NOT_FOUND, RestErrorCode.NOT_FOUND, "Unknown path. Similar paths: " + near)
             .with("what", "path")
             .with("nearest", near));
   }
 
-  /// What the router itself refused.
   void refused(RoutingContext context) {
     switch (context.statusCode()) {
       case TOO_LARGE ->
@@ -224,7 +219,7 @@ final class RestRequestPipeline {
               ErrorResponse.of(
                       TOO_LARGE,
                       RestErrorCode.INVALID_REQUEST,
-                      "a body may have at most " + context.get(LIMIT) + " bytes")
+                      "The body exceeds the limit of " + context.get(LIMIT) + " bytes")
                   .with("limit_bytes", String.valueOf(context.<Long>get(LIMIT))));
       case BAD_REQUEST -> fail(context, BADLY_ENCODED);
       default -> {
@@ -256,7 +251,7 @@ final class RestRequestPipeline {
         headers.forEach(response::putHeader);
         response.putHeader(HttpHeaders.CONTENT_TYPE, "application/octet-stream");
         response.putHeader("Cache-Control", "no-store");
-        // What breaks off must not look as if it were whole.
+        // A truncated response must not appear complete.
         bytes
             .pipe()
             .endOnFailure(false)
@@ -264,24 +259,23 @@ final class RestRequestPipeline {
             .onFailure(cause -> {
               if (!hasLeft(cause)) {
                 LOG.warn(
-                    "answer broken off path={}: {}",
+                    "Response aborted: path={} error={}",
                     context.request().path(),
                     KintsugiException.from(cause).text());
               }
-              bytes.cancel(KintsugiException.of(FailureCode.CANCELLED, "the client went away"));
+              bytes.cancel(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected"));
               context.request().connection().close();
             });
       }
     }
   }
 
-  /// Whether it was the client who broke an answer off: nobody here has to act on that.
   private static boolean hasLeft(Throwable cause) {
     return cause instanceof VertxException || cause instanceof IOException;
   }
 
-  /// Ends the connection with the answer. By HTTP/2 a stream ends by itself, and a header that says
-  /// so is malformed.
+  /// Sends an error for a request whose body is unread. HTTP/1 must close the connection; HTTP/2
+  /// ends only the stream and forbids the Connection header.
   private void failUnread(RoutingContext context, ErrorResponse error) {
     boolean alone = context.request().version() != HttpVersion.HTTP_2;
     fail(context, alone ? error.header("Connection", "close") : error);
@@ -295,13 +289,12 @@ final class RestRequestPipeline {
     end(response, error, error.body(env.clock().instant()));
   }
 
-  /// Bytes that are not HTTP.
   void garbled(HttpServerRequest request) {
     var error =
         ErrorResponse.of(
                 BAD_REQUEST,
                 RestErrorCode.INVALID_REQUEST,
-                "this could not be read as an HTTP request")
+                "Malformed HTTP request")
             .header("Connection", "close");
     var response = request.response();
     end(response, error, error.body(env.clock().instant()));
@@ -317,6 +310,6 @@ final class RestRequestPipeline {
   private static void end(HttpServerResponse response, String type, @Nullable Buffer body) {
     response.putHeader(HttpHeaders.CONTENT_TYPE, type).putHeader("Cache-Control", "no-store");
     var ended = body == null ? response.end() : response.end(body);
-    ended.onFailure(cause -> LOG.debug("client went away", cause));
+    ended.onFailure(cause -> LOG.debug("Client disconnected", cause));
   }
 }

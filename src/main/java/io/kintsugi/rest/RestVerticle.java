@@ -39,7 +39,7 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Serves the REST interface and says in the shared map `kintsugi.ports` on which port.
+/// Serves the REST API and publishes its port in the shared map `kintsugi.ports`.
 public final class RestVerticle extends VerticleBase {
   private static final Logger LOG = LoggerFactory.getLogger(RestVerticle.class);
   private static final int PORT = 9_000;
@@ -57,7 +57,7 @@ public final class RestVerticle extends VerticleBase {
         .compose(pages -> listen(env, hosts, routes(env, version, pages)))
         .onSuccess(port -> {
           vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").put("rest", port);
-          LOG.info("serving rest port={} hosts={}", port, hosts);
+          LOG.info("REST API listening: port={} hosts={}", port, hosts);
         });
   }
 
@@ -128,8 +128,7 @@ public final class RestVerticle extends VerticleBase {
     return router;
   }
 
-  /// Bodies are taken as they come. Of a form the body handler would decode them, and curl calls
-  /// all that it is not told of a form.
+  /// Keeps BodyHandler from decoding raw bodies as forms, which is curl's default content type.
   private static void takeNoForm(RoutingContext context) {
     var headers = context.request().headers();
     var type = headers.get(HttpHeaders.CONTENT_TYPE);

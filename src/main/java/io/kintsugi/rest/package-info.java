@@ -1,5 +1,4 @@
-/// The edge for people and programs: system, scans, heals, policies, buckets, origins and metrics
-/// over HTTP. It only translates; whatever it tells it has asked on the bus.
+/// The REST gateway. It translates HTTP requests into bus calls and holds no persistent state.
 @NullMarked
 package io.kintsugi.rest;
 

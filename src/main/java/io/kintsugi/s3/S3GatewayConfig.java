@@ -5,15 +5,14 @@ import io.vertx.core.json.JsonObject;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// The settings of this edge. A secret is in a file, or is the well-known one of development; it is
-/// in no text made of this.
+/// The configuration of the S3 gateway. `toString` omits the secret.
 ///
-/// @param hosts addresses to listen on
-/// @param port 0 for any free one
-/// @param secretFile null: `secretKey` is given
-/// @param idleMillis how long a client may owe a move
-/// @param quietMillis how long a client waits for a slow answer without a sign of life
-/// @param domain under which buckets are host names too, or null for path style alone
+/// @param hosts the addresses to listen on
+/// @param port the port, or 0 for any free port
+/// @param secretFile the file that contains the secret key, or null if `secretKey` is set
+/// @param idleMillis how long the gateway waits for an inactive client
+/// @param keepAliveMillis the interval between keep-alive bytes during slow responses
+/// @param domain the base domain for virtual-hosted-style requests, or null for path style only
 record S3GatewayConfig(
     List<String> hosts,
     int port,
@@ -33,7 +32,7 @@ record S3GatewayConfig(
     }
     if (accessKey.isEmpty() || (secretFile == null) == (secretKey == null)) {
       throw new IllegalArgumentException(
-          "an access key is needed, and either a file with its secret or the secret");
+          "S3 requires accessKey and exactly one of secretFile and secretKey");
     }
     if (idleMillis < 1 || quietMillis < 1) {
       throw new IllegalArgumentException("idleMillis and quietMillis must be positive");
@@ -53,7 +52,7 @@ record S3GatewayConfig(
         json.getString("domain"));
   }
 
-  /// Whether the secret is that of development, by which anybody can sign.
+  /// Returns whether the secret is the publicly known development default.
   boolean isKeyKnown() {
     return DEVELOPMENT_SECRET.equals(secretKey);
   }

@@ -39,8 +39,8 @@ import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Takes requests: lets them in by their signature, finds out what they ask for, and hands them to
-/// whoever answers. It also looks after connections on which a client has fallen silent.
+/// Authenticates S3 requests, parses their operation and routes them to a handler. It also closes
+/// idle connections.
 final class S3RequestDispatcher {
   private static final Duration LOOK_PERIOD = Duration.ofSeconds(1);
 
@@ -125,7 +125,7 @@ final class S3RequestDispatcher {
     }
   }
 
-  /// The bucket in a host name `<bucket>.<domain>`, where this edge has a domain.
+  /// Returns the bucket of a virtual-hosted-style request (`<bucket>.<domain>`), or null.
   private @Nullable String hostBucket(S3RequestHead head) {
     var domain = config.domain();
     var host = head.header("host");
@@ -166,7 +166,7 @@ final class S3RequestDispatcher {
         || operation instanceof S3Operation.ListObjectsV2;
   }
 
-  /// A federated bucket that was made a moment ago may not have been heard of here.
+  /// Retries a read of an unknown bucket, because a new federated bucket may not be cached yet.
   private Future<Void> laterHeard(
       S3RequestContext requested, S3Operation operation, Throwable cause) {
     var bucket = operation.bucket();

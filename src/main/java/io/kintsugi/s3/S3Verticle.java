@@ -11,16 +11,15 @@ import java.nio.charset.StandardCharsets;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The S3 edge of a node. Its settings are `host` or `hosts`, `port` (0: any, the same for all
-/// instances; the actual one stands in the local map `kintsugi.ports` under `s3`), `accessKey`,
-/// `secretFile` or `secretKey`, `region`, `idleMillis`, `quietMillis` and `domain`.
+/// Runs the HTTP server of the S3 gateway, configured by [S3GatewayConfig]. All instances share one
+/// port, which is published under `s3` in the local map `kintsugi.ports`.
 public final class S3Verticle extends VerticleBase {
   private static final Logger LOG = LoggerFactory.getLogger(S3Verticle.class);
 
   private static final int RECEIVE_BYTES = 128 * 1024;
   private static final int HEADERS_BYTES_MAX = 32 * 1024;
 
-  /// Room for a key of 1024 bytes, each percent-encoded, and a presigned query.
+  /// Fits a fully percent-encoded 1024-byte key and a presigned query.
   private static final int REQUEST_LINE_BYTES_MAX = 16 * 1024;
 
   @Override
@@ -30,7 +29,7 @@ public final class S3Verticle extends VerticleBase {
         .compose(secret -> listen(config, secret))
         .onSuccess(port -> {
           vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").put("s3", port);
-          LOG.info("serving s3 port={} hosts={}", port, config.hosts());
+          LOG.info("S3 gateway listening port={} hosts={}", port, config.hosts());
         });
   }
 
@@ -60,7 +59,7 @@ public final class S3Verticle extends VerticleBase {
             .map(secret -> {
               if (secret.isEmpty()) {
                 throw new IllegalArgumentException(
-                    "the secret of S3 is empty: anybody could sign by it; write one into " + file);
+                    "The S3 secret file " + file + " is empty. Write a secret key to it.");
               }
               return secret;
             });

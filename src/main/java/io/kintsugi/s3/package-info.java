@@ -1,5 +1,5 @@
-/// The S3 protocol, as the clients that people already own speak it. It checks who asks and that
-/// the bytes are the ones that were meant, and passes everything on over the bus; it keeps nothing.
+/// The stateless S3 gateway. It authenticates requests, verifies their bodies and forwards them
+/// over the bus.
 @NullMarked
 package io.kintsugi.s3;
 

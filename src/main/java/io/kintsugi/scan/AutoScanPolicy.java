@@ -8,35 +8,30 @@ import java.time.Instant;
 import java.util.Collection;
 import org.jspecify.annotations.Nullable;
 
-/// Decides when a scan begins that nobody asked for.
+/// Decides when an automatic scan is due and which mode it uses.
 @Pure
 public final class AutoScanPolicy {
-  /// A scan to begin.
   public record Due(ScanSpec plan, Priority priority) {}
 
   private AutoScanPolicy() {}
 
-  /// A scan that is open.
-  ///
-  /// @param fresh it has not begun to walk
   public record Open(ScanSpec plan, boolean fresh) {}
 
-  /// Whether a scan that will see everything anew is on its way already.
+  /// Returns whether a replacement scan exists that has not started and will thus cover all data.
   public static boolean isReplaceComing(Collection<Open> open) {
     return open.stream()
         .anyMatch(scan -> scan.fresh() && scan.plan().cause().equals(ScanSpec.REPLACE));
   }
 
-  /// What an origin under a new incarnation calls for: all that lay on it counts as missing, and
-  /// one quick scan finds all of it.
+  /// All shards of a replaced origin are missing, so a quick scan finds them.
   public static Due afterReplace() {
     return new Due(ScanSpec.whole("Quick", true, ScanSpec.REPLACE), Priority.HIGH);
   }
 
-  /// The scan whose time has come, or null.
+  /// Returns the periodic scan to start, or null if none is due.
   ///
-  /// @param lastEnded when everything was last looked at
-  /// @param random 0 to 1, drawn anew for every decision
+  /// @param lastEnded when the last full scan ended
+  /// @param random a fresh uniform value in [0, 1)
   public static @Nullable Due byInterval(
       ScanPolicy policy, Instant lastEnded, Instant now, Collection<Open> open, double random) {
     var due = lastEnded.plusMillis(policy.defaultScanIntervalMillis());

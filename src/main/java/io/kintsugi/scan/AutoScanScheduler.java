@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Begins the scans that nobody asks for: by the clock, and when an origin was replaced.
+/// Starts automatic scans: periodically, and after an origin has been replaced.
 final class AutoScanScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(AutoScanScheduler.class);
 
@@ -35,8 +35,8 @@ final class AutoScanScheduler {
     this.scanner = scanner;
   }
 
-  /// What is known of the past: what changed while nobody looked shows against the last scan of
-  /// everything.
+  /// Compares the origins with the last full scan to detect replacements made while the node was
+  /// down.
   void recall(ScanHistory.LastWhole last, List<OriginState> origins) {
     last.incarnations().forEach(incarnations::putIfAbsent);
     origins.forEach(this::meet);
@@ -47,27 +47,27 @@ final class AutoScanScheduler {
     lastWholeEnded = when;
   }
 
-  /// An origin under a new incarnation has lost what lay on it. True if that is so.
+  /// Returns whether the origin has a new incarnation, which means that it lost its data.
   boolean meet(OriginState origin) {
     var incarnation = origin.incarnation();
     if (incarnation == null) {
       return false;
     }
     if (!DamageClassifier.isOurs(origin)) {
-      // What the catalog knows of it will tell, should it be replaced.
+      // Remember the catalog's incarnation so that a later replacement is detected.
       incarnations.putIfAbsent(origin.id(), incarnation);
       return false;
     }
     var before = incarnations.put(origin.id(), incarnation);
     boolean replaced = before != null && !before.equals(incarnation);
     if (replaced) {
-      LOG.info("origin={} replaced incarnation={}", origin.id(), incarnation);
+      LOG.info("Origin replacement detected origin={} incarnation={}", origin.id(), incarnation);
       replaceDue = true;
     }
     return replaced;
   }
 
-  /// What keeps everything from being looked at though its time has come; null if nothing does.
+  /// Describes the paused scan that blocks an overdue periodic scan, or returns null.
   @Nullable String heldUp(@Nullable Policies known, Collection<ScanRun> runs) {
     var ended = lastWholeEnded;
     if (known == null || ended == null) {
@@ -80,12 +80,11 @@ final class AutoScanScheduler {
             .filter(run -> run.plan().isWhole() && run.tour() instanceof ScanStateMachine.Paused)
             .findFirst()
             .map(run ->
-                "%s is paused, and no other begins: not everything was looked at since %s"
+                "%s is paused and blocks periodic scans; resume or cancel it. No full scan has completed since %s"
                     .formatted(run.scanId(), ended.truncatedTo(ChronoUnit.SECONDS)))
             .orElse(null);
   }
 
-  /// Begins a scan if its time has come.
   void consider(Policies known, List<AutoScanPolicy.Open> open) {
     var ended = lastWholeEnded;
     if (ended == null || starting) {
@@ -115,7 +114,7 @@ final class AutoScanScheduler {
         .onFailure(failure ->
             LOG.atWarn()
                 .addKeyValue("code", KintsugiException.from(failure).code())
-                .log("scan not begun cause={}: {}", cause, KintsugiException.from(failure).text()))
+                .log("Failed to start automatic scan cause={} error={}", cause, KintsugiException.from(failure).text()))
         .onComplete(_ -> starting = false);
   }
 }

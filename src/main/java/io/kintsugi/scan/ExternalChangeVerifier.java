@@ -27,19 +27,19 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Looks at once at shards that somebody else touched, one after the other, and reports what is
-/// damaged. A report about a name that no row holds any more is void, so it need not know why
-/// something went. Where more happened than was told, one quick scan of everything finds out.
+/// Verifies shards that a file watcher saw change or disappear, one at a time, and reports damage.
+///
+/// The catalog ignores reports about unreferenced files, so legitimate deletions need no filtering.
+/// If change events were lost, a quick full scan runs instead.
 final class ExternalChangeVerifier {
   private static final Logger LOG = LoggerFactory.getLogger(ExternalChangeVerifier.class);
 
-  /// Names that wait; of more, a scan finds out.
+  /// Overflow triggers a full scan.
   private static final int WAITING_MAX = 10_000;
 
   private static final int REPORTED_AT_ONCE = 200;
   private static final long BYTES_PER_SECOND = 50_000_000;
 
-  /// Scans because of this are begun so seldom.
   private static final Duration SCAN_SELDOM = Duration.ofMinutes(10);
 
   private record Touched(String originId, String incarnation, ShardName name) {}
@@ -89,7 +89,7 @@ final class ExternalChangeVerifier {
           .onSuccess(finding -> note(touched, finding))
           .onFailure(cause ->
               LOG.debug(
-                  "shard={} not looked at: {}",
+                  "Failed to verify changed shard shard={} error={}",
                   touched.name(),
                   KintsugiException.from(cause).text()))
           .onComplete(_ -> next());
@@ -118,7 +118,7 @@ final class ExternalChangeVerifier {
             touched.originId(),
             finding.evidence(),
             finding.manifestOnly(),
-            detail == null ? "touched by somebody else" : detail));
+            detail == null ? "modified externally" : detail));
   }
 
   private void report() {
@@ -131,14 +131,14 @@ final class ExternalChangeVerifier {
         .request(CatalogHealContract.REPORT_DAMAGE, new ReportDamage(met, "read", null, null))
         .onSuccess(told -> {
           if (told.reported() > 0) {
-            LOG.info("touched={} damaged={}", met.size(), told.reported());
+            LOG.info("Reported externally changed shards changed={} damaged={}", met.size(), told.reported());
             env.bus()
                 .publish(HealContract.DAMAGE_REPORTED, new DamageReported("read", told.reported()));
           }
         })
         .onFailure(cause ->
             LOG.warn(
-                "damage not reported, a scan must find it again: {}",
+                "Failed to report damage, leaving it to the next scan error={}",
                 KintsugiException.from(cause).text()));
   }
 
@@ -148,12 +148,12 @@ final class ExternalChangeVerifier {
       return;
     }
     lastScanNanos = now;
-    LOG.info("origin={} changed beyond telling, everything is scanned", originId);
+    LOG.info("Change events were lost, starting a full scan origin={}", originId);
     env.bus()
         .request(
             ScanContract.START_SCAN,
             new StartScan("Full", "Quick", List.of(), true, null, Priority.HIGH))
         .onFailure(
-            cause -> LOG.warn("no scan was begun: {}", KintsugiException.from(cause).text()));
+            cause -> LOG.warn("Failed to start scan error={}", KintsugiException.from(cause).text()));
   }
 }

@@ -36,8 +36,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Carries out the tours of all open scans: the most urgent first, as many leaves at once and as
-/// many bytes a second as the policy allows. It also begins the scans that nobody asks for.
+/// Runs all open scans in priority order, within the policy's concurrency and bandwidth limits.
+///
+/// [ScanStateMachine] decides what each scan does next. This class runs the resulting tasks and
+/// saves checkpoints every second. Confined to the scan event loop.
 final class ScanCoordinator {
   private static final Logger LOG = LoggerFactory.getLogger(ScanCoordinator.class);
   private static final String NAME = "scanner";
@@ -47,7 +49,7 @@ final class ScanCoordinator {
   private static final int BACKOFF_DOUBLINGS_MAX = 6;
   private static final long BYTES_PER_MEGABYTE = 1_000_000;
 
-  /// Failures in a row, other than a neighbour being away, after which a scan is given up.
+  /// A non-transient error fails the scan once this many failures have occurred in a row.
   private static final int FAILURES_MAX = 5;
 
   private static final Comparator<ScanRun> MOST_URGENT_FIRST =
@@ -83,7 +85,7 @@ final class ScanCoordinator {
     runs.values().forEach(ScanRun::breakOff);
   }
 
-  /// The policies as far as they are known.
+  /// Returns null until the policies have been loaded.
   @Nullable Policies policies() {
     return policies;
   }
@@ -111,7 +113,6 @@ final class ScanCoordinator {
     return new SubsystemStatus(NAME, status, lastCheck, wrong);
   }
 
-  /// Makes a scan that begins as soon as its turn comes.
   Future<ScanRun> begin(ScanSpec plan, Priority priority, long objectsTotal) {
     return env.bus()
         .request(CatalogScanContract.CREATE_SCAN, new CreateScan(JsonCodec.text(plan), priority))
@@ -120,14 +121,14 @@ final class ScanCoordinator {
           var run = runs.computeIfAbsent(row.scanId(), _ -> new ScanRun(env, row, plan, waiting));
           LOG.atInfo()
               .addKeyValue("task", row.scanId())
-              .log("scan created mode={} cause={}", plan.mode(), plan.cause());
+              .log("Scan created mode={} cause={}", plan.mode(), plan.cause());
           schedule();
           return run;
         })
         .onFailure(_ -> adoptOpen());
   }
 
-  /// A scan whose creation was not answered may be there all the same.
+  /// A create request that failed may still have been committed.
   private void adoptOpen() {
     history
         .open()
@@ -135,7 +136,7 @@ final class ScanCoordinator {
         .onFailure(cause ->
             LOG.atInfo()
                 .addKeyValue("code", KintsugiException.from(cause).code())
-                .log("open scans unknown: {}", KintsugiException.from(cause).text()));
+                .log("Failed to list open scans error={}", KintsugiException.from(cause).text()));
   }
 
   private void adopt(List<ScanRow> open) {
@@ -143,7 +144,6 @@ final class ScanCoordinator {
     schedule();
   }
 
-  /// Takes up an open scan, if it is not yet.
   ScanRun take(ScanRow row) {
     return runs.computeIfAbsent(row.scanId(), _ -> ScanRun.of(env, row));
   }
@@ -190,7 +190,7 @@ final class ScanCoordinator {
         .onFailure(cause -> {
           LOG.atInfo()
               .addKeyValue("code", KintsugiException.from(cause).code())
-              .log("not ready yet: {}", KintsugiException.from(cause).text());
+              .log("Failed to load scan state, retrying error={}", KintsugiException.from(cause).text());
           env.after(TICK, this::load);
         });
   }
@@ -229,7 +229,7 @@ final class ScanCoordinator {
 
   private void lose(ScanRun run, Throwable cause) {
     if (runs.remove(run.scanId(), run)) {
-      run.warn("scan let go", KintsugiException.from(cause));
+      run.warn("Scan abandoned", KintsugiException.from(cause));
       run.breakOff();
     }
   }
@@ -241,7 +241,7 @@ final class ScanCoordinator {
     }
   }
 
-  /// Starts as much as may run now. Called whenever something has changed.
+  /// Starts as many tasks as the limits allow. Called after every state change.
   private void schedule() {
     var known = policies;
     if (known == null || isStopped() || closed) {
@@ -256,7 +256,7 @@ final class ScanCoordinator {
     }
   }
 
-  /// Starts one look of a scan, or says that there is nothing to start.
+  /// Returns whether a task was started.
   private boolean startNext(ScanRun run, Policies known) {
     if (run.isPlanning()) {
       return false;
@@ -277,7 +277,7 @@ final class ScanCoordinator {
         .plan(run.plan(), from, known.scan().priorityBuckets())
         .onSuccess(walk -> {
           run.planning(false);
-          // Paused or cancelled meanwhile: it is planned again when its turn comes.
+          // Discard the plan if the scan was paused or cancelled in the meantime.
           if (run.tour() instanceof ScanStateMachine.Waiting) {
             run.failures(0);
             run.tour(walk);
@@ -334,7 +334,7 @@ final class ScanCoordinator {
     run.looks().add(look);
     look.run()
         .onComplete(outcome -> {
-          // A look that was broken off has been taken out, and its leaf put back, already.
+          // An aborted task has already been removed and its unit requeued.
           if (!run.looks().remove(look) || !(run.tour() instanceof ScanStateMachine.Walking walk)) {
             return;
           }
@@ -352,8 +352,7 @@ final class ScanCoordinator {
         });
   }
 
-  /// A neighbour that is away is waited for, however long; what fails again and again for another
-  /// reason ends the scan.
+  /// Retries transient errors indefinitely with backoff. Other errors eventually fail the scan.
   private void failed(ScanRun run, Throwable cause) {
     var failure = KintsugiException.from(cause);
     boolean away =
@@ -362,7 +361,7 @@ final class ScanCoordinator {
             || failure.is(FailureCode.CANCELLED);
     int failures = run.failures(run.failures() + 1);
     lastError = failure.text();
-    run.warn("scan hindered failures=" + failures, failure);
+    run.warn("Scan step failed failures=" + failures, failure);
     if (!away && failures >= FAILURES_MAX) {
       run.planning(false);
       run.breakOff();
@@ -391,7 +390,7 @@ final class ScanCoordinator {
     var end = run.status();
     LOG.atInfo()
         .addKeyValue("task", run.scanId())
-        .log("scan ended status={} away={}", status, end.unreachableOrigins());
+        .log("Scan ended status={} unreachableOrigins={}", status, end.unreachableOrigins());
     if (status.equals(ScanStateMachine.COMPLETED) && run.plan().isWhole()) {
       unasked.wholeEnded(env.clock().instant());
       lastError = null;

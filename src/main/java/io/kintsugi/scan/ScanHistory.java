@@ -16,19 +16,19 @@ import java.util.Map;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/// The scans that the catalog keeps, open and ended.
+/// Queries the open and finished scans stored in the catalog.
 final class ScanHistory {
   private static final int ROWS_PER_PAGE = 100;
 
-  /// How far back the last whole scan is looked for.
+  /// Limits how far back a filtered query searches.
   private static final int PAGES_MAX = 20;
 
   private final RuntimeEnvironment env;
 
-  /// The last scan of everything.
+  /// The last completed scan of all data.
   ///
-  /// @param ended when; of a store that was never scanned, when the store began
-  /// @param incarnations the origins it knew
+  /// @param ended its end time, or the cluster's creation time if there was none
+  /// @param incarnations the origin incarnations at its start, by origin id
   record LastWhole(Instant ended, Map<String, String> incarnations) {
     LastWhole {
       incarnations = Map.copyOf(incarnations);
@@ -65,7 +65,6 @@ final class ScanHistory {
         });
   }
 
-  /// Scans as a caller wants them listed.
   Future<Page> list(ListScans request) {
     var status = request.status();
     return collect(

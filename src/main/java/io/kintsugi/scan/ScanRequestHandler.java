@@ -24,7 +24,7 @@ import java.util.List;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// Answers those who want something of the scanner.
+/// Validates and handles the calls of [ScanContract].
 final class ScanRequestHandler {
   private static final int MAX_PER_PAGE = 1000;
   private static final long BYTES_PER_MEGABYTE = 1_000_000;
@@ -33,7 +33,6 @@ final class ScanRequestHandler {
   private final ScanCoordinator scanner;
   private final ScanHistory history;
 
-  /// How much there is to look at.
   private record Size(long objects, long bytes) {}
 
   ScanRequestHandler(RuntimeEnvironment env, ScanCoordinator scanner) {
@@ -109,7 +108,7 @@ final class ScanRequestHandler {
     return "strategy must be Full, not " + strategy;
   }
 
-  /// Where nothing is, a scan would find that nothing is wrong.
+  /// Scanning a nonexistent bucket would misleadingly report no issues.
   private Future<?> known(List<String> buckets) {
     return Future.all(
             buckets.stream()
@@ -121,7 +120,7 @@ final class ScanRequestHandler {
             return Future.failedFuture(failure);
           }
           var details = new HashMap<>(failure.details());
-          details.put("hint", "files that lie in a federated bucket are read by 'trees verify'");
+          details.put("hint", "use 'trees verify' to check the files of a federated bucket");
           return Future.failedFuture(
               new KintsugiException(failure.code(), failure.text(), details));
         });
@@ -166,7 +165,7 @@ final class ScanRequestHandler {
             new ScanList(page.rows().stream().map(scanner::standing).toList(), page.nextAfter()));
   }
 
-  /// Changes a scan that is open; who asks for what is so already gets it.
+  /// Applies a transition to an open scan. Succeeds if the scan already ended in the target state.
   private Future<ScanStatus> change(
       ScanId request, String wanted, Function<ScanRun, Future<ScanStatus>> change) {
     var run = scanner.find(request.scanId());
@@ -177,7 +176,7 @@ final class ScanRequestHandler {
         .find(request.scanId())
         .compose(row -> {
           if (row.ended() == null) {
-            // Open, and not taken up yet since the process began.
+            // The scan is open but has not been loaded since the process started.
             return change.apply(scanner.take(row));
           }
           return row.status().equals(wanted)
@@ -188,7 +187,7 @@ final class ScanRequestHandler {
 
   private static KintsugiException notOpen(String scanId, String status) {
     return KintsugiException.of(
-        FailureCode.CONFLICT, "scan " + scanId + " is " + status, "what", "scan-ended");
+        FailureCode.CONFLICT, "Cannot change scan " + scanId + ": it is already " + status, "what", "scan-ended");
   }
 
   private static <T> Future<T> refuse(String field, String message) {

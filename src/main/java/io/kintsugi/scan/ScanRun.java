@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// One open scan of this process: its tour, its running looks, and what of them is not saved yet.
+/// The in-memory state of one open scan: its state machine, running tasks and unsaved progress.
 final class ScanRun {
   private static final Logger LOG = LoggerFactory.getLogger(ScanRun.class);
   private static final Duration SAVE_AGAIN = Duration.ofSeconds(1);
@@ -65,7 +65,6 @@ final class ScanRun {
     activeMillis = ScanStateMachine.bookmark(tour, 0).activeMillis();
   }
 
-  /// A row as it was found, ready to be taken up again.
   static ScanRun of(RuntimeEnvironment env, ScanRow row) {
     var from = bookmark(row);
     var waiting = new ScanStateMachine.Waiting(from);
@@ -83,7 +82,7 @@ final class ScanRun {
     return state == null ? ScanCheckpoint.START : JsonCodec.decode(state, ScanCheckpoint.class);
   }
 
-  /// A scan that does not run in this process.
+  /// Returns the status of a scan that is not loaded in this process.
   static ScanStatus status(ScanRow row) {
     var plan = plan(row);
     var at = bookmark(row);
@@ -106,7 +105,6 @@ final class ScanRun {
     return scanId;
   }
 
-  /// How it stands in the way of scans that nobody asks for.
   AutoScanPolicy.Open open() {
     boolean fresh = tour instanceof ScanStateMachine.Waiting(var from) && !from.begun();
     return new AutoScanPolicy.Open(plan, fresh);
@@ -119,7 +117,6 @@ final class ScanRun {
         .log("{}: {}", what, failure.text());
   }
 
-  /// For a look that may read so much.
   ScanTaskContext errand(long shareBytesPerSecond) {
     return new ScanTaskContext(env, scanId, plan, shareBytesPerSecond, horizon, this::found);
   }
@@ -152,7 +149,6 @@ final class ScanRun {
     planning = now;
   }
 
-  /// Counts failures in a row; 0 begins anew.
   int failures(int now) {
     failures = now;
     return failures;
@@ -167,7 +163,7 @@ final class ScanRun {
     changed = true;
   }
 
-  /// Keeps the clock of the time that this scan really ran.
+  /// Starts or stops the stopwatch that excludes paused time.
   void active(boolean now) {
     activeMillis = activeMillis();
     activeSinceNanos = env.nanos();
@@ -184,7 +180,7 @@ final class ScanRun {
     changed = true;
   }
 
-  /// Breaks off every look; the leaves come again.
+  /// Cancels all running tasks and requeues their units.
   void breakOff() {
     var broken = List.copyOf(looks);
     looks.clear();
@@ -220,8 +216,8 @@ final class ScanRun {
         figures.unreachableOrigins());
   }
 
-  /// An end counts once it is saved: who read it earlier would miss the issues that are still on
-  /// their way to the catalog, and could see it taken back by a crash.
+  /// Hides a final status until it is saved. Otherwise a client could miss unsaved issues or see
+  /// the status revert after a crash.
   private String word() {
     return tour instanceof ScanStateMachine.Ended && !isSaved()
         ? ScanStateMachine.SCANNING
@@ -232,8 +228,8 @@ final class ScanRun {
     return !changed && unsavedIssues.isEmpty() && saving == null;
   }
 
-  /// Saves what changed, one save at a time; done when everything known by now is saved. It tries
-  /// until it succeeds, and fails only if somebody else has changed the scan.
+  /// Saves the checkpoint and new issues, one request at a time. Retries transient errors; fails if
+  /// the scan was changed or deleted concurrently.
   Future<Void> save() {
     var running = saving;
     if (running != null) {
@@ -267,7 +263,7 @@ final class ScanRun {
     if (failure.is(FailureCode.NOT_FOUND)) {
       return Future.failedFuture(failure);
     }
-    warn("scan not saved", failure);
+    warn("Failed to save scan", failure);
     if (failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.TIMEOUT)) {
       return env.bus()
           .request(CatalogScanContract.FIND_SCAN, new FindScan(scanId))
@@ -276,7 +272,7 @@ final class ScanRun {
     return again();
   }
 
-  /// After a save of unknown outcome: if the row has what was to be saved, it was.
+  /// Resolves a save with an unknown result by comparing the stored checkpoint.
   private Future<Void> adopt(ScanRow row, String state, KintsugiException failure) {
     boolean ours = state.equals(row.stateJson());
     if (!ours && row.version() != version) {

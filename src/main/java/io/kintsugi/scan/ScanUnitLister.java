@@ -32,8 +32,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Finds out where a scan must go: every leaf that the catalog knows or that an origin has, and
-/// every pack that the catalog knows.
+/// Lists the units of a scan: every partition known to the catalog or an origin, and every pack
+/// known to the catalog.
 final class ScanUnitLister {
   private static final Logger LOG = LoggerFactory.getLogger(ScanUnitLister.class);
   private static final int ROWS_PER_PAGE = 1000;
@@ -45,7 +45,7 @@ final class ScanUnitLister {
     this.env = env;
   }
 
-  /// The walk of a scan from where it stands.
+  /// Returns the running state that continues from the checkpoint.
   Future<ScanStateMachine.Walking> plan(
       ScanSpec plan, ScanCheckpoint from, List<String> priorityBuckets) {
     var leaves = new TreeSet<String>();
@@ -69,7 +69,7 @@ final class ScanUnitLister {
         });
   }
 
-  /// Names and sizes of all packs of an origin are compared at once.
+  /// A quick scan without an object limit checks all packs of an origin as one unit.
   private static String extent(ScanSpec plan, PackRef pack) {
     boolean atOnce = plan.depth() == Depth.QUICK && plan.maxObjects() == null;
     return atOnce
@@ -121,8 +121,8 @@ final class ScanUnitLister {
     return done.map(_ -> first);
   }
 
-  /// An origin that does not say what it has is no reason to wait: the catalog knows what should be
-  /// there.
+  /// Ignores unresponsive origins, because the catalog already lists every partition with live
+  /// shards.
   private Future<Void> askOrigins(Set<String> leaves, Map<String, String> incarnations) {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
@@ -147,7 +147,7 @@ final class ScanUnitLister {
             LOG.atWarn()
                 .addKeyValue("code", KintsugiException.from(cause).code())
                 .log(
-                    "leaves unknown origin={}: {}",
+                    "Failed to list partitions origin={} error={}",
                     originId,
                     KintsugiException.from(cause).text()));
   }

@@ -5,7 +5,7 @@ import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import org.jspecify.annotations.Nullable;
 
-/// Wires the scanner to a running node.
+/// Starts the scan service: its coordinator, request handler and verifier of external changes.
 public final class ScanVerticle extends VerticleBase {
   private @Nullable ScanCoordinator scanner;
 

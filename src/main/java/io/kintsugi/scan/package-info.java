@@ -1,4 +1,5 @@
-/// Looking at every shard again and again, and saying what is wrong: the roots of repair.
+/// Verifies stored shards against the catalog, periodically and on demand, and queues damage for
+/// healing.
 @NullMarked
 package io.kintsugi.scan;
 

@@ -10,14 +10,14 @@ import java.nio.file.Path;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
-/// The right of one process to a data directory, held on `node.lock` until closed or the process
-/// dies. PostgreSQL's own interlock does not reach across containers; this one does.
+/// Exclusive lock on a data directory, held on `node.lock` until it is closed or the process exits.
+/// Unlike PostgreSQL's `postmaster.pid` check, it also works across containers.
 public final class DataDirectoryLock implements AutoCloseable {
   private static final String FILE = "node.lock";
   private static final int WORDS_MAX = 200;
 
-  /// What this JVM holds. A file lock belongs to the whole process and is dropped as soon as *any*
-  /// channel on the file is closed, so the file must not even be opened a second time here.
+  /// Files locked by this JVM. Closing any channel on a file releases the process's POSIX lock, so
+  /// a locked file must never be opened a second time.
   private static final Set<Path> HELD = ConcurrentHashMap.newKeySet();
 
   private final Path file;
@@ -28,7 +28,8 @@ public final class DataDirectoryLock implements AutoCloseable {
     this.channel = channel;
   }
 
-  /// Takes the lock or fails at once with DATA_IN_USE. Makes the directory if there is none.
+  /// Acquires the lock, creating the directory if needed. Fails immediately with DATA_IN_USE if the
+  /// lock is held.
   public static DataDirectoryLock take(Path dataDir) {
     try {
       OwnerOnlyFiles.createDirectory(dataDir);
@@ -45,8 +46,8 @@ public final class DataDirectoryLock implements AutoCloseable {
     } catch (IOException failure) {
       throw new DatabaseSetupException(
           DatabaseSetupException.Code.FILE_ERROR,
-          "cannot lock the data directory " + dataDir + ": " + failure.getMessage(),
-          "Check that it exists, is writable, and lies on a file system with file locks.",
+          "Cannot lock data directory " + dataDir + ": " + failure.getMessage(),
+          "Check that it is writable and that its file system supports file locks.",
           failure);
     }
   }
@@ -57,7 +58,7 @@ public final class DataDirectoryLock implements AutoCloseable {
       channel.close();
     } catch (IOException failure) {
       throw new DatabaseSetupException(
-          DatabaseSetupException.Code.FILE_ERROR, "cannot release " + file, "", failure);
+          DatabaseSetupException.Code.FILE_ERROR, "Cannot release lock " + file, "", failure);
     } finally {
       HELD.remove(file);
     }
@@ -88,7 +89,7 @@ public final class DataDirectoryLock implements AutoCloseable {
   private static DatabaseSetupException inUse(Path dataDir, String holder) {
     return new DatabaseSetupException(
         DatabaseSetupException.Code.DATA_IN_USE,
-        "the data directory " + dataDir + " is in use by " + holder,
-        "Stop the other node, or give this one a data directory of its own.");
+        "Data directory " + dataDir + " is in use by " + holder,
+        "Stop the other node or choose another directory with --data.");
   }
 }

@@ -2,41 +2,38 @@ package io.kintsugi.sql;
 
 import org.jspecify.annotations.Nullable;
 
-/// A failure of the database layer: a stable code, what happened, and what to do about it.
+/// Failure to start, reach or migrate the database, with a stable code and a hint for the operator.
 public final class DatabaseSetupException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
-  /// What kind of failure it is. The names are stable; operators and scripts may rely on them.
+  /// Failure category. The names are stable, so scripts may match them.
   public enum Code {
-    /// Another process, or another server of this process, holds the data directory.
+    /// Another node holds the data directory lock.
     DATA_IN_USE,
-    /// No embedded PostgreSQL exists for this machine, or its programs cannot be run here.
+    /// The embedded PostgreSQL binaries are unavailable or cannot run on this host.
     UNSUPPORTED_PLATFORM,
-    /// The database files belong to an account that this process cannot act for.
+    /// The database files belong to an account that this process cannot run as.
     WRONG_OWNER,
-    /// The data directory holds something that is not a PostgreSQL database.
+    /// The database directory is not empty and contains no PostgreSQL database.
     NOT_A_DATABASE,
-    /// The database was made by another major version of PostgreSQL.
+    /// The database was created by another major version of PostgreSQL.
     WRONG_VERSION,
-    /// The database exists, but the file with its password does not.
+    /// The database exists but its password file is missing.
     PASSWORD_MISSING,
-    /// A new database could not be made.
+    /// `initdb` failed.
     INIT_FAILED,
-    /// The server did not come up.
     START_FAILED,
-    /// The server is alive, but did not become ready in time.
+    /// The server is running but did not become ready in time.
     START_TIMEOUT,
-    /// It cannot be told whether a process is the server of this data directory.
+    /// The process in `postmaster.pid` could not be identified.
     OWNER_UNKNOWN,
-    /// The server runs with settings under which acknowledged data could be lost or exposed.
+    /// The server's settings could lose or expose committed data.
     UNSAFE_SETTINGS,
-    /// The server did not stop in time.
     STOP_FAILED,
-    /// The server does not answer, or refuses the credentials.
+    /// The server is unreachable or rejects the credentials.
     UNREACHABLE,
-    /// The address of the database cannot be understood.
+    /// The connection URI is malformed.
     INVALID_ADDRESS,
-    /// The schema could not be brought up to date.
     MIGRATION_FAILED,
     /// A file could not be read or written.
     FILE_ERROR
@@ -55,12 +52,11 @@ public final class DatabaseSetupException extends RuntimeException {
     this.hint = hint;
   }
 
-  /// The stable code.
   public Code code() {
     return code;
   }
 
-  /// What to do, or the last words of the server; may be empty.
+  /// Returns a suggested fix or the tail of the server log; may be empty.
   public String hint() {
     return hint;
   }

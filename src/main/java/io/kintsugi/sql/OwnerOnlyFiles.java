@@ -17,8 +17,8 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// Files and directories that only their owner may read, written so that a crash leaves the old or
-/// the new content.
+/// Creates files and directories that only their owner can access. Writes are atomic: a crash
+/// leaves either the old or the new content.
 public final class OwnerOnlyFiles {
   private OwnerOnlyFiles() {}
 
@@ -42,8 +42,7 @@ public final class OwnerOnlyFiles {
     publish(draft, file);
   }
 
-  /// Opens for writing; made with mode 0600 if it does not exist, so there is no moment in which
-  /// others could read it.
+  /// Opens a file for reading and writing. A new file has mode 0600 from the moment it is created.
   public static FileChannel createPrivate(Path file) throws IOException {
     var rights = PosixFilePermissions.fromString("rw-------");
     return FileChannel.open(
@@ -52,7 +51,7 @@ public final class OwnerOnlyFiles {
         PosixFilePermissions.asFileAttribute(rights));
   }
 
-  /// Gives a finished file or directory its name, durably.
+  /// Renames a file or directory atomically and fsyncs the parent directory.
   public static void publish(Path draft, Path name) throws IOException {
     Files.move(draft, name, StandardCopyOption.ATOMIC_MOVE);
     force(name.toAbsolutePath().getParent());
@@ -66,7 +65,7 @@ public final class OwnerOnlyFiles {
     }
   }
 
-  /// The user id that a file belongs to, or null if there is no such file.
+  /// Returns the owner's user id, or null if the path does not exist.
   public static @Nullable Integer owner(Path path) throws IOException {
     return Files.exists(path) ? (Integer) Files.getAttribute(path, "unix:uid") : null;
   }
@@ -102,7 +101,7 @@ public final class OwnerOnlyFiles {
         });
   }
 
-  /// Removes what a crash left behind: entries of a directory whose name begins so.
+  /// Recursively deletes the entries whose name starts with `prefix`.
   public static void deleteLeftovers(Path directory, String prefix) throws IOException {
     try (var entries = Files.newDirectoryStream(directory, prefix + "*")) {
       for (var entry : entries) {

@@ -13,16 +13,17 @@ import java.sql.SQLException;
 import java.util.Locale;
 import java.util.Properties;
 
-/// Where a PostgreSQL database is and who may enter. The password is in no text form of it.
+/// Address and credentials of a PostgreSQL database. Of its string forms, only [#revealUri]
+/// contains the password.
 public record PgConnectionConfig(
     String host, int port, String database, String user, String password, Tls tls) {
-  /// How far the connection is protected, after libpq's `sslmode`.
+  /// TLS mode, named after libpq's `sslmode`.
   public enum Tls {
-    /// Plain text.
+    /// Unencrypted.
     DISABLE,
-    /// Encrypted; the certificate is not looked at.
+    /// Encrypted, without certificate verification.
     REQUIRE,
-    /// Encrypted; the certificate must be trusted by the JVM and name the host.
+    /// Encrypted; the certificate must be trusted by the JVM and match the host name.
     VERIFY_FULL
   }
 
@@ -45,17 +46,17 @@ public record PgConnectionConfig(
     }
   }
 
-  /// An address reached in plain text, as is right on loopback.
+  /// Creates a configuration without TLS, for loopback connections.
   public PgConnectionConfig(String host, int port, String database, String user, String password) {
     this(host, port, database, user, password, Tls.DISABLE);
   }
 
-  /// Reads `postgres://` and `postgresql://`. No message ever repeats the text, since it holds the
-  /// password.
+  /// Parses a `postgres://` or `postgresql://` URI. Fails with INVALID_ADDRESS; the message never
+  /// includes the URI, because it contains the password.
   public static PgConnectionConfig parse(String uri) {
     var rest = withoutScheme(uri);
     if (rest.indexOf('#') >= 0) {
-      throw invalid("'#' must be written %23");
+      throw invalid("'#' must be encoded as %23");
     }
     var query = "";
     var request = rest.indexOf('?');
@@ -79,12 +80,11 @@ public record PgConnectionConfig(
         place.host, place.port, database.isEmpty() ? user : database, user, password, tls(query));
   }
 
-  /// The same server and user, another database.
   public PgConnectionConfig withDatabase(String other) {
     return new PgConnectionConfig(host, port, other, user, password, tls);
   }
 
-  /// For JDBC, without user and password.
+  /// Returns the JDBC URL, without credentials.
   public String jdbcUrl() {
     var bracketed = host.indexOf(':') >= 0 ? "[" + host + "]" : host;
     var name = encoded(database);
@@ -99,7 +99,7 @@ public record PgConnectionConfig(
         .formatted(bracketed, port, name, protection, CONNECT_TIMEOUT_SECONDS);
   }
 
-  /// One JDBC connection for short statements: a server that falls silent is noticed.
+  /// Opens a JDBC connection with a read timeout, for short statements.
   public Connection connect() throws SQLException {
     var properties = new Properties();
     properties.setProperty("user", user);
@@ -108,7 +108,7 @@ public record PgConnectionConfig(
     return DriverManager.getConnection(jdbcUrl(), properties);
   }
 
-  /// For the Vert.x client: pipelined, statements prepared once, a few quick attempts to connect.
+  /// Returns options for the Vert.x client, with pipelining, statement caching and connect retries.
   public PgConnectOptions connectOptions() {
     var options =
         new PgConnectOptions()
@@ -135,7 +135,7 @@ public record PgConnectionConfig(
     };
   }
 
-  /// With the password, for a file that only its owner may read; [#parse] reads it back.
+  /// Returns the URI including the password, in the form that [#parse] accepts.
   public String revealUri() {
     var bracketed = host.indexOf(':') >= 0 ? "[" + host + "]" : host;
     var sslmode = tls.name().toLowerCase(Locale.ROOT).replace('_', '-');
@@ -147,7 +147,6 @@ public record PgConnectionConfig(
     return URLEncoder.encode(text, UTF_8).replace("+", "%20");
   }
 
-  /// Without the password.
   @Override
   public String toString() {
     return "postgres://" + user + "@" + host + ":" + port + "/" + database;
@@ -172,7 +171,7 @@ public record PgConnectionConfig(
     var colon = text.indexOf(':', Math.max(bracket, 0));
     var host = decoded(colon < 0 ? text : text.substring(0, colon));
     if (host.startsWith("[") != (bracket >= 0)) {
-      throw invalid("an IPv6 address must stand in [brackets]");
+      throw invalid("an IPv6 address must be enclosed in brackets");
     }
     if (bracket >= 0) {
       host = host.substring(1, host.length() - 1);
@@ -195,14 +194,14 @@ public record PgConnectionConfig(
       case "", "sslmode=disable" -> Tls.DISABLE;
       case "sslmode=require" -> Tls.REQUIRE;
       case "sslmode=verify-full" -> Tls.VERIFY_FULL;
-      // An unknown parameter may have been meant to protect; dropping it in silence would not.
-      default -> throw invalid("only sslmode may stand after '?'");
+      // Ignoring an unknown parameter could silently drop a security setting.
+      default -> throw invalid("unsupported query parameter or sslmode");
     };
   }
 
   private static String decoded(String text) {
     try {
-      // URLDecoder reads '+' as a space, which is right in forms and wrong in addresses.
+      // URLDecoder turns '+' into a space, which is wrong for URIs.
       return URLDecoder.decode(text.replace("+", "%2B"), UTF_8);
     } catch (IllegalArgumentException _) {
       throw invalid("a '%' is not followed by two hexadecimal digits");
@@ -212,7 +211,7 @@ public record PgConnectionConfig(
   private static DatabaseSetupException invalid(String why) {
     return new DatabaseSetupException(
         DatabaseSetupException.Code.INVALID_ADDRESS,
-        "the address of PostgreSQL is wrong: " + why,
+        "Invalid PostgreSQL URI: " + why,
         SHAPE);
   }
 }

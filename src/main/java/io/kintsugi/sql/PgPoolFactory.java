@@ -13,28 +13,28 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/// Pools of connections for verticles.
+/// Creates Vert.x PostgreSQL connection pools with a bounded wait queue and a read timeout.
 public final class PgPoolFactory {
-  /// Beyond this many waiting statements the next one fails at once instead of queueing in memory.
+  /// Further statements fail immediately instead of queueing in memory.
   private static final int WAITING_MAX = 10_000;
 
   private static final int CONNECTION_WAIT_SECONDS = 30;
 
-  /// Longer than anybody waits for a statement.
+  /// Longer than any statement timeout.
   public static final Duration SILENCE_MAX = Duration.ofMinutes(12);
 
   private PgPoolFactory() {}
 
-  /// A pool of at most `maxSize` connections; the caller closes it. Connections are made on demand.
+  /// Opens a pool that connects on demand. The caller must close it.
   public static Pool open(Vertx vertx, PgConnectionConfig address, int maxSize) {
     return open(vertx, address, maxSize, Map.of(), SILENCE_MAX, SqlConnection::close);
   }
 
-  /// A pool whose connections run with these settings of the server's.
+  /// Opens a pool whose connections use the given session settings.
   ///
-  /// @param silence a server that says nothing for so long is taken for gone, whatever it was
-  ///   asked: a machine that lost its power closes no connection, and nobody would ever be answered
-  /// @param greeting looks at each new connection, and closes it to give it to whoever waits
+  /// @param readTimeout closes a connection that receives nothing for this long. A server that
+  ///     loses power does not close its sockets, so statements would otherwise hang forever
+  /// @param connectHandler called for each new connection; must close it to release it to the pool
   public static Pool open(
       Vertx vertx,
       PgConnectionConfig address,
@@ -50,7 +50,7 @@ public final class PgPoolFactory {
             .setMaxWaitQueueSize(WAITING_MAX)
             .setConnectionTimeout(CONNECTION_WAIT_SECONDS)
             .setConnectionTimeoutUnit(TimeUnit.SECONDS)
-            // One that nobody uses is closed before its silence could be misread.
+            // Evict idle connections before the read timeout fires.
             .setIdleTimeout((int) silence.toMillis() * 3 / 4)
             .setIdleTimeoutUnit(TimeUnit.MILLISECONDS);
     return PgBuilder.pool()
@@ -64,7 +64,8 @@ public final class PgPoolFactory {
         .build();
   }
 
-  /// The client heeds no timeouts of sockets, whatever its builder is told: so its socket gets one.
+  /// Adds the timeout to the Netty pipeline, because the client ignores its builder's socket
+  /// timeouts.
   private static void endWhenSilent(SqlConnection connection, Duration silence) {
     if (((SqlConnectionInternal) connection).unwrap().unwrap()
         instanceof SocketConnectionBase wire) {

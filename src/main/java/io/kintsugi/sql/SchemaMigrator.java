@@ -7,7 +7,7 @@ import org.flywaydb.core.api.FlywayException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The schema, brought up to date from the scripts on the class path. Blocking.
+/// Applies the Flyway migrations on the class path. All methods block.
 public final class SchemaMigrator {
   private static final Logger LOG = LoggerFactory.getLogger(SchemaMigrator.class);
   private static final String LOCATION = "classpath:db/migration";
@@ -16,8 +16,8 @@ public final class SchemaMigrator {
 
   private SchemaMigrator() {}
 
-  /// Applies what is missing and answers how many scripts that were. Several nodes may do it at
-  /// once: one works, the others wait.
+  /// Applies pending migrations and returns their count. Concurrent nodes are serialized by
+  /// Flyway's lock. Fails with UNREACHABLE or MIGRATION_FAILED.
   public static int apply(PgConnectionConfig address) {
     return apply(address, LOCATION);
   }
@@ -26,7 +26,7 @@ public final class SchemaMigrator {
     try {
       var result = flyway(address, location).migrate();
       LOG.info(
-          "schema up to date database={} applied={} version={}",
+          "Schema is up to date database={} applied={} version={}",
           address,
           result.migrationsExecuted,
           result.targetSchemaVersion == null
@@ -38,20 +38,21 @@ public final class SchemaMigrator {
         if (cause instanceof SQLException said && isAtTheDoor(said)) {
           throw new DatabaseSetupException(
               Code.UNREACHABLE,
-              address + " lets nobody in: " + said.getMessage(),
-              "See that the server runs, and that address, user, password and database are right (--postgres, KINTSUGI_POSTGRES).",
+              "Cannot connect to " + address + ": " + said.getMessage(),
+              "Check that the server is running and that the host, user, password and database are correct (--postgres, KINTSUGI_POSTGRES).",
               failure);
         }
       }
       throw new DatabaseSetupException(
           Code.MIGRATION_FAILED,
-          "the schema of " + address + " could not be brought up to date: " + failure.getMessage(),
-          "A script that failed has left nothing behind. A schema that is newer than this program needs the newer program.",
+          "Cannot migrate the schema of " + address + ": " + failure.getMessage(),
+          "A failed migration is rolled back. If the schema is newer than this version, upgrade Kintsugi.",
           failure);
     }
   }
 
-  /// No connection, no such user or database, no room for one more, or not up yet.
+  /// Matches connection and authentication errors, an unknown database, too many connections and a
+  /// server that is starting or stopping.
   private static boolean isAtTheDoor(SQLException failure) {
     return String.valueOf(failure.getSQLState()).matches("(08|28|3D|533|57P).*");
   }
@@ -62,12 +63,11 @@ public final class SchemaMigrator {
         .locations(location)
         .failOnMissingLocations(true)
         .validateMigrationNaming(true)
-        // Not even a script of the future is ignored: an old program must not write to a schema
-        // that it does not know.
+        // Fail on future migrations: an old version must not write to a newer schema.
         .ignoreMigrationPatterns(new String[0])
         .connectRetries(CONNECT_RETRIES)
         .connectRetriesInterval(CONNECT_DELAY_SECONDS)
-        // What a killed process had begun, its server ends first, however long that takes.
+        // Wait indefinitely, since the session of a killed node may still hold the lock.
         .lockRetryCount(-1)
         .loggers("slf4j")
         .load();

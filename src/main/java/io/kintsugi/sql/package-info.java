@@ -1,4 +1,4 @@
-/// The road to PostgreSQL: a server of the node's own or a given address, migrations, and the pool.
+/// PostgreSQL infrastructure: connection settings, pools, migrations and the data directory lock.
 @NullMarked
 package io.kintsugi.sql;
 

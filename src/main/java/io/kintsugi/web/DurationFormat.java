@@ -4,7 +4,7 @@ import io.kintsugi.core.Pure;
 import java.util.OptionalLong;
 import java.util.regex.Pattern;
 
-/// Durations as people write them in requests and read them in answers: `2h30m`, `45s`, `120ms`.
+/// Parses and formats the durations of the REST API, such as `2h30m`, `45s` and `120ms`.
 @Pure
 public final class DurationFormat {
   private static final Pattern WHOLE = Pattern.compile("(?:\\d{1,12}(?:ms|s|m|h|d))+");
@@ -14,15 +14,13 @@ public final class DurationFormat {
   private static final long HOUR = 60 * MINUTE;
   private static final long DAY = 24 * HOUR;
 
-  /// From here on days are easier to read than hours.
   private static final long DAYS_FROM = 2 * DAY;
 
-  /// What to tell somebody whose duration could not be read.
   public static final String HINT = "must be a duration such as 90s, 12h or 2h30m";
 
   private DurationFormat() {}
 
-  /// Reads `<n>(ms|s|m|h|d)` in sequence; empty if the text is anything else or too long to count.
+  /// Parses a sequence of `<n>(ms|s|m|h|d)`. Returns empty on invalid syntax or overflow.
   public static OptionalLong parseMillis(String text) {
     if (!WHOLE.matcher(text).matches()) {
       return OptionalLong.empty();
@@ -50,12 +48,12 @@ public final class DurationFormat {
     };
   }
 
-  /// For a measured time: whole seconds from one second on, milliseconds below.
+  /// Formats a measurement, rounding to seconds from one second upward.
   public static String format(long millis) {
     return exact(millis < SECOND ? millis : Math.round(millis / (double) SECOND) * SECOND);
   }
 
-  /// For a setting: reads back as the very same duration.
+  /// Formats without rounding, so that the text parses back to the same value.
   public static String exact(long millis) {
     if (millis <= 0) {
       return "0s";

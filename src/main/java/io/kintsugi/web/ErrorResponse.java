@@ -7,10 +7,8 @@ import java.time.Instant;
 import java.util.Map;
 import java.util.TreeMap;
 
-/// An error as a REST client is told it. Nothing of the inside shows: no stack, no bus address, no
-/// text of an exception that has no code of its own.
-///
-/// @param headers to send besides the body
+/// A REST error response. It never exposes stack traces, bus addresses or the messages of
+/// unexpected exceptions.
 public record ErrorResponse(
     int status,
     RestErrorCode code,
@@ -24,7 +22,6 @@ public record ErrorResponse(
     headers = Map.copyOf(headers);
   }
 
-  /// An error of the edge itself.
   public static ErrorResponse of(int status, RestErrorCode code, String message) {
     return new ErrorResponse(status, code, message, new JsonObject(), Map.of());
   }
@@ -39,7 +36,7 @@ public record ErrorResponse(
     return new ErrorResponse(status, code, message, details, more);
   }
 
-  /// What becomes of a failure at the edge.
+  /// Maps a failure to its HTTP status and public error code.
   public static ErrorResponse of(KintsugiException failure) {
     return switch (failure.code()) {
       case INVALID_REQUEST -> said(RestErrorCode.INVALID_REQUEST, failure, oneField(failure));
@@ -64,15 +61,15 @@ public record ErrorResponse(
           of(
               RestErrorCode.INTERNAL_ERROR.status(),
               RestErrorCode.INTERNAL_ERROR,
-              "something went wrong inside; the log has more under this request's X-Request-Id");
+              "Internal error. Search the server log for this request's X-Request-Id.");
       case UNAVAILABLE -> later(unavailable(failure), failure, outside(failure));
       case TIMEOUT ->
           later(
               RestErrorCode.UNAVAILABLE,
               failure,
-              "no answer in time; whether it was done is not known, so look before asking again");
+              "The request timed out and may or may not have been applied. Check before retrying.");
       case CANCELLED ->
-          later(RestErrorCode.UNAVAILABLE, failure, "it was called off before its end");
+          later(RestErrorCode.UNAVAILABLE, failure, "The request was cancelled");
     };
   }
 
@@ -92,10 +89,10 @@ public record ErrorResponse(
         : RestErrorCode.UNAVAILABLE;
   }
 
-  /// A part that is not there is named by its bus address, which says nothing to a client.
+  /// Hides the bus address of a missing handler, which is meaningless to clients.
   private static String outside(KintsugiException failure) {
     return failure.text().contains(".call.")
-        ? "a part of this node does not answer now; /status/health says which"
+        ? "A component of this node is not responding. See /status/health."
         : failure.text();
   }
 
@@ -105,7 +102,7 @@ public record ErrorResponse(
     return details;
   }
 
-  /// One bad field comes as its name and what is wrong with it, or as ready details.
+  /// Formats a single invalid field as `{field, error}`, and passes other details through.
   private static JsonObject oneField(KintsugiException failure) {
     if (failure.details().size() == 1) {
       var only = failure.details().entrySet().iterator().next();
@@ -136,12 +133,11 @@ public record ErrorResponse(
         .put("timestamp", ResponseEnvelope.time(now));
   }
 
-  /// The answer to anything that was thrown.
   public static ErrorResponse of(Throwable cause) {
     return of(KintsugiException.from(cause));
   }
 
-  /// True if the reason is a fault of this program.
+  /// Returns whether the error indicates a bug.
   public boolean isUnexpected() {
     return code == RestErrorCode.INTERNAL_ERROR;
   }

@@ -15,14 +15,15 @@ import java.util.Locale;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// HTTP servers on several addresses and one port. Made in a verticle, they end with it.
+/// Binds HTTP servers to the same port on several addresses. The servers close with the verticle
+/// that created them.
 public final class HttpListeners {
   private static final Logger LOG = LoggerFactory.getLogger(HttpListeners.class);
 
-  /// A free port of one address may be taken on the next.
+  /// An ephemeral port that is free on one address may be in use on another.
   private static final int FREE_PORT_TRIES = 8;
 
-  /// A port below zero stands for any free one that all who ask for the same number share.
+  /// Vert.x assigns one shared ephemeral port to all servers that request the same negative port.
   private static final int SHARED_NUMBERS = 1 << 30;
 
   private final Vertx vertx;
@@ -33,8 +34,7 @@ public final class HttpListeners {
   private final Handler<HttpServerRequest> garbled;
   private Handler<HttpConnection> connected = _ -> {};
 
-  /// @param flag the option that chooses the port, named if it is taken
-  /// @param garbled answers what is not HTTP
+  /// @param portOption the command-line option to suggest if the port is in use
   public HttpListeners(
       Vertx vertx,
       HttpServerOptions options,
@@ -50,21 +50,20 @@ public final class HttpListeners {
     this.garbled = garbled;
   }
 
-  /// What to do with every new connection.
   public HttpListeners onConnect(Handler<HttpConnection> handler) {
     connected = handler;
     return this;
   }
 
-  /// Listens on every address that this machine has.
+  /// Listens on all configured addresses, skipping IPv6 if it is disabled.
   ///
-  /// @param port 0 for any that is free on all of them; all instances of a verticle share one
-  /// @return the port
+  /// @param port 0 for an ephemeral port shared by all instances of the verticle
+  /// @return the bound port
   public Future<Integer> listen(int port) {
     return port == 0 ? attempt(sharedNumber(), FREE_PORT_TRIES) : attempt(port, 1);
   }
 
-  /// One for all instances of a verticle, and for them alone.
+  /// Returns a negative port number specific to this deployment.
   private int sharedNumber() {
     var deployment = String.valueOf(vertx.getOrCreateContext().deploymentID());
     return -1 - Math.floorMod(deployment.hashCode(), SHARED_NUMBERS);
@@ -81,7 +80,7 @@ public final class HttpListeners {
             servers.isEmpty()
                 ? Future.failedFuture(
                     KintsugiException.of(
-                        FailureCode.UNAVAILABLE, "this machine has none of " + hosts))
+                        FailureCode.UNAVAILABLE, "Cannot listen: this machine has none of the addresses " + hosts))
                 : Future.succeededFuture(chosen),
         cause -> close(servers).transform(_ -> again(port, tries, cause)));
   }
@@ -96,7 +95,7 @@ public final class HttpListeners {
     var taken = port < 0 ? "every free port tried" : "port " + port;
     return Future.failedFuture(
         KintsugiException.of(
-            FailureCode.UNAVAILABLE, taken + " is in use by another process; choose " + flag));
+            FailureCode.UNAVAILABLE, taken + " is in use by another process; choose another with " + flag));
   }
 
   private static Future<Void> close(List<HttpServer> servers) {
@@ -118,12 +117,11 @@ public final class HttpListeners {
           if (!isAbsent(host, cause)) {
             return Future.failedFuture(cause);
           }
-          LOG.info("address={} is not there on this machine; going on without it", host);
+          LOG.info("Skipping unavailable listen address: address={}", host);
           return Future.succeededFuture(port);
         });
   }
 
-  /// Only IPv6 may be switched off; without 127.0.0.1 nothing works.
   private static boolean isAbsent(String host, Throwable cause) {
     return host.contains(":")
         && (says(cause, "cannot assign requested address")

@@ -7,19 +7,19 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 
-/// Counts the requests and bytes of one edge, and tells of them once a second.
+/// Counts the requests, request time and bytes of one HTTP gateway.
 public final class HttpRequestMetrics {
   private static final Duration PERIOD = Duration.ofSeconds(1);
   private static final long NANOS_PER_MILLI = 1_000_000;
 
-  /// Anything else a client may invent counts as one.
+  /// Other methods share one label to bound cardinality.
   private static final Set<String> METHODS = Set.of("GET", "HEAD", "PUT", "POST", "DELETE");
 
   private final RuntimeEnvironment env;
   private final String edge;
   private Map<String, Long> counts = new HashMap<>();
 
-  /// What did not make a whole millisecond yet: most requests for small objects take less.
+  /// Sub-millisecond remainders, carried over because most small requests take less than 1 ms.
   private final Map<String, Long> restNanos = new HashMap<>();
 
   public HttpRequestMetrics(RuntimeEnvironment env, String edge) {

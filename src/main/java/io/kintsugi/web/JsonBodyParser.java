@@ -14,9 +14,8 @@ import io.vertx.core.buffer.Buffer;
 import java.io.IOException;
 import java.util.Map;
 
-/// The body of a request as one JSON object, read strictly: no field twice, nothing behind it.
+/// Parses a request body as a single JSON object, rejecting duplicate fields and trailing data.
 public final class JsonBodyParser {
-  /// No request of this API is near it.
   public static final long LIMIT_BYTES = 1 << 20;
 
   private static final int DEPTH_MAX = 32;
@@ -33,7 +32,7 @@ public final class JsonBodyParser {
 
   private JsonBodyParser() {}
 
-  /// An empty body is an empty object.
+  /// Treats an empty body as an empty object. Throws INVALID_REQUEST for malformed input.
   public static ObjectNode parse(Buffer body) {
     if (body.length() == 0) {
       return MAPPER.createObjectNode();
@@ -44,27 +43,27 @@ public final class JsonBodyParser {
     } catch (JsonProcessingException e) {
       throw unreadable(e);
     } catch (IOException e) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "the body is not JSON in UTF-8");
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is not UTF-8 encoded JSON");
     }
     if (tree instanceof ObjectNode object) {
       return object;
     }
     throw KintsugiException.of(
         FailureCode.INVALID_REQUEST,
-        "the body must be a JSON object in { }, not " + JsonFieldReader.kind(tree));
+        "The body must be a JSON object, not " + JsonFieldReader.kind(tree));
   }
 
   private static KintsugiException unreadable(JsonProcessingException e) {
-    // Behind the bracket the parser speaks of itself.
+    // Strip the parser internals that Jackson appends in parentheses.
     var what =
         e.getOriginalMessage().replaceAll("(?s) \\((start marker|code |for Object|for root).*", "");
     var at = e.getLocation();
     if (at == null || at.getLineNr() < 1) {
-      return KintsugiException.of(FailureCode.INVALID_REQUEST, "the body is not JSON: " + what);
+      return KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is not JSON: " + what);
     }
     return new KintsugiException(
         FailureCode.INVALID_REQUEST,
-        "the body is not JSON at line %d, column %d: %s"
+        "The body is not JSON at line %d, column %d: %s"
             .formatted(at.getLineNr(), at.getColumnNr(), what),
         Map.of(
             "line",

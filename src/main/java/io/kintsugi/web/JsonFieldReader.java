@@ -13,8 +13,10 @@ import java.util.TreeMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// A JSON object of a request, read field by field. Whatever is wrong is noted and reading goes on;
-/// a field that nobody asked for is unknown. `null` counts as absent.
+/// Reads and validates the fields of a JSON request body, collecting all errors.
+///
+/// Accessors return null for a field that is absent, `null` or invalid. Fields that are never
+/// accessed are rejected as unknown.
 public final class JsonFieldReader {
   private static final int TEXT_MAX = 2_048;
   private static final int LIST_MAX = 10_000;
@@ -32,7 +34,7 @@ public final class JsonFieldReader {
     this.objections = objections;
   }
 
-  /// What `reader` makes of the object; fails with everything that is wrong with it.
+  /// Applies `reader` to the object, then throws if any field was invalid or unknown.
   public static <T extends @Nullable Object> T read(
       ObjectNode node, Function<JsonFieldReader, T> reader) throws KintsugiException {
     var objections = new ValidationErrors();
@@ -56,13 +58,12 @@ public final class JsonFieldReader {
             objections.add(
                 path + name,
                 known.isEmpty()
-                    ? "is not known: nothing is expected here"
-                    : "is not known; known here: " + String.join(", ", known));
+                    ? "is unknown; no fields are allowed"
+                    : "is unknown; allowed fields: " + String.join(", ", known));
           }
         });
   }
 
-  /// Stops asking which fields are known.
   public void ignoreRest() {
     open = true;
   }
@@ -102,13 +103,13 @@ public final class JsonFieldReader {
     return text;
   }
 
-  /// Text, or a number, true or false as text: what is text anyhow need not be quoted.
+  /// Reads a string, number or boolean as a string.
   public @Nullable String scalar(String name) {
     var value = value(name);
     return value == null || !(value.isNumber() || value.isBoolean()) ? text(name) : value.asText();
   }
 
-  /// Text that must be there; empty text if it is not, which is noted.
+  /// Records an error and returns an empty string if the field is missing or empty.
   public String requiredText(String name) {
     boolean there = has(name);
     var text = text(name);
@@ -118,7 +119,7 @@ public final class JsonFieldReader {
     return text == null ? "" : text;
   }
 
-  /// One of some words, in any case; the answer is the word as it stands in `words`.
+  /// Matches case-insensitively and returns the spelling used in `allowed`.
   public @Nullable String choice(String name, List<String> words) {
     var text = text(name);
     return text == null ? null : choice(name, words, text);
@@ -197,7 +198,7 @@ public final class JsonFieldReader {
     return millis.getAsLong();
   }
 
-  /// A duration, or a word that stands for one.
+  /// Reads a duration, or `keyword` as an alias for `keywordMillis`.
   public @Nullable Long durationMillis(String name, String word, long meantMillis) {
     var value = value(name);
     return value != null && value.isTextual() && value.textValue().equalsIgnoreCase(word)
@@ -211,7 +212,7 @@ public final class JsonFieldReader {
       return null;
     }
     if (!value.isArray()) {
-      wrong(name, "a list of texts", value);
+      wrong(name, "a list of strings", value);
       return null;
     }
     if (value.size() > LIST_MAX) {
@@ -236,7 +237,7 @@ public final class JsonFieldReader {
       return null;
     }
     if (!(value instanceof ObjectNode object)) {
-      wrong(name, "an object in { }", value);
+      wrong(name, "an object", value);
       return null;
     }
     var fields = new JsonFieldReader(object, path + name + ".", objections);
@@ -244,7 +245,7 @@ public final class JsonFieldReader {
     return fields;
   }
 
-  /// A list of objects; empty if it is not there.
+  /// Reads an array of objects. Returns an empty list if the field is absent.
   public List<JsonFieldReader> objects(String name) {
     var value = value(name);
     var objects = new ArrayList<JsonFieldReader>();
@@ -262,13 +263,13 @@ public final class JsonFieldReader {
         inner.add(fields);
         objects.add(fields);
       } else {
-        wrong(at, "an object in { }", value.get(i));
+        wrong(at, "an object", value.get(i));
       }
     }
     return objects;
   }
 
-  /// Every field of this object, each one of some words.
+  /// Reads every field of this object as one of the allowed values.
   public Map<String, String> choices(List<String> words) {
     var all = new TreeMap<String, String>();
     var names = new ArrayList<String>();

@@ -10,9 +10,8 @@ import java.util.Locale;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// Who may call while no token is needed: programs on this machine, and pages this node served. A
-/// page of somebody else's in a browser here is neither, even where its name was made to point to
-/// this machine.
+/// Restricts unauthenticated access to local programs and to pages served by this node. Checks the
+/// Origin and Host headers to block cross-site requests and DNS rebinding.
 public final class LocalAccessPolicy {
   private static final Set<String> LOOPBACK_NAMES = Set.of("localhost", "127.0.0.1", "::1");
 
@@ -34,10 +33,10 @@ public final class LocalAccessPolicy {
     }
   }
 
-  /// Fails with FORBIDDEN for what a page in a browser asks, where anybody may know the keys. A
-  /// page of somebody else's says where it came from, or calls this machine by a name of its own.
+  /// Protects an endpoint that uses the public development credentials. Throws FORBIDDEN for a
+  /// foreign Origin, or for a local request with an untrusted Host.
   ///
-  /// @param domain whose names are ours too, or null
+  /// @param domain an additional trusted domain, including its subdomains; may be null
   public static void refusePages(HttpServerRequest request, @Nullable String domain)
       throws KintsugiException {
     var host = request.authority();
@@ -45,7 +44,7 @@ public final class LocalAccessPolicy {
     if (origin != null && (host == null || !isOf(origin, host))) {
       throw otherPage();
     }
-    // Only names with a dot can be made to point here by others.
+    // DNS rebinding requires a name with a dot.
     var name = host == null ? "" : bare(host.host());
     boolean own =
         name.endsWith(".localhost")
@@ -54,10 +53,7 @@ public final class LocalAccessPolicy {
     if (isLocal(request) && name.contains(".") && !own && !isAddress(name)) {
       throw KintsugiException.of(
           FailureCode.FORBIDDEN,
-          "while the keys are those of development, this node is called localhost or by its address,"
-              + " not "
-              + name
-              + "; give it a secret of its own (secret_file of [s3])",
+          "Host " + name + " is not allowed with the development credentials. Use localhost or an IP address, or set secret_file in [s3].",
           "what",
           "host");
     }
@@ -78,18 +74,18 @@ public final class LocalAccessPolicy {
   private static KintsugiException otherPage() {
     return KintsugiException.of(
         FailureCode.FORBIDDEN,
-        "requests from pages of another origin are refused",
+        "Cross-origin requests are not allowed",
         "what",
         "origin");
   }
 
-  /// Fails with FORBIDDEN for a name or page that is not ours.
+  /// Throws FORBIDDEN unless the Host is a loopback name and the Origin, if present, matches it.
   public static void requireOurs(@Nullable HostAndPort host, @Nullable String origin)
       throws KintsugiException {
     if (host == null || !isOurs(host.host())) {
       throw KintsugiException.of(
           FailureCode.FORBIDDEN,
-          "this node is called localhost, 127.0.0.1 or [::1]; the Host header says otherwise",
+          "The Host header must be localhost, 127.0.0.1 or [::1]",
           "what",
           "host");
     }

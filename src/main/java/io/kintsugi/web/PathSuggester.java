@@ -5,7 +5,7 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 
-/// What somebody who mistyped a path may have meant.
+/// Suggests existing routes for a mistyped request path.
 @Pure
 public final class PathSuggester {
   private static final int SHOWN = 3;
@@ -13,7 +13,7 @@ public final class PathSuggester {
 
   private PathSuggester() {}
 
-  /// At most three paths, best first.
+  /// Returns up to three paths, closest first.
   public static List<String> to(String wanted, Collection<String> paths) {
     var text = wanted.length() > LENGTH_MAX ? wanted.substring(0, LENGTH_MAX) : wanted;
     return paths.stream()
@@ -25,7 +25,7 @@ public final class PathSuggester {
         .toList();
   }
 
-  /// How many letters have to change.
+  /// Computes the Levenshtein distance.
   static int distance(String a, String b) {
     int[] row = new int[b.length() + 1];
     for (int j = 0; j <= b.length(); j++) {

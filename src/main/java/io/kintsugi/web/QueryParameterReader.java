@@ -10,8 +10,8 @@ import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// The query of a request, read parameter by parameter, as strictly as [JsonFieldReader] reads a
-/// body.
+/// Reads and validates query parameters, collecting all errors. Like [JsonFieldReader], it rejects
+/// parameters that are never accessed.
 public final class QueryParameterReader {
   private final MultiMap parameters;
   private final ValidationErrors objections = new ValidationErrors();
@@ -30,8 +30,8 @@ public final class QueryParameterReader {
         query.objections.add(
             name,
             query.known.isEmpty()
-                ? "is not known: nothing is expected here"
-                : "is not known; known here: " + String.join(", ", query.known));
+                ? "is unknown; no parameters are allowed"
+                : "is unknown; allowed parameters: " + String.join(", ", query.known));
       }
     }
     if (query.objections.none()) {
@@ -40,7 +40,6 @@ public final class QueryParameterReader {
     throw query.objections.ofQuery();
   }
 
-  /// Reads a query in which nothing may be.
   public static void none(MultiMap parameters) throws KintsugiException {
     read(parameters, _ -> true);
   }
@@ -79,7 +78,7 @@ public final class QueryParameterReader {
         return value;
       }
     } catch (NumberFormatException _) {
-      // Said below, as for a number out of range.
+      // Reported below, like an out-of-range value.
     }
     objections.add(
         name, "must be a whole number from %d to %d, not '%s'".formatted(min, max, text));
@@ -99,7 +98,7 @@ public final class QueryParameterReader {
     return millis.getAsLong();
   }
 
-  /// Names apart by commas.
+  /// Reads a comma-separated list.
   public List<String> list(String name) {
     var text = text(name);
     return text == null

@@ -5,7 +5,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import org.jspecify.annotations.Nullable;
 
-/// The form of a successful answer.
+/// Builds the `{success, data, timestamp}` envelope of successful REST responses.
 public final class ResponseEnvelope {
   private ResponseEnvelope() {}
 
@@ -13,7 +13,7 @@ public final class ResponseEnvelope {
     return new JsonObject().put("success", true).put("data", data).put("timestamp", time(now));
   }
 
-  /// A point in time, to the second, as in `2024-01-15T10:30:00Z`.
+  /// Formats an instant with second precision, such as `2024-01-15T10:30:00Z`.
   public static String time(Instant instant) {
     return instant.truncatedTo(ChronoUnit.SECONDS).toString();
   }

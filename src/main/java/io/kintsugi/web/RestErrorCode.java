@@ -1,6 +1,6 @@
 package io.kintsugi.web;
 
-/// The codes that leave the node in REST errors. There are no others.
+/// The error codes of the REST API and their HTTP statuses.
 public enum RestErrorCode {
   INVALID_REQUEST(400),
   VALIDATION_ERROR(400),

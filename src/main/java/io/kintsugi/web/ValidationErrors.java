@@ -5,7 +5,7 @@ import io.kintsugi.core.KintsugiException;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/// What is wrong with a request, field by field, so that a client hears all of it at once.
+/// Collects validation errors by field, so that one response can report all of them.
 final class ValidationErrors {
   private final Map<String, String> byField = new LinkedHashMap<>();
 
@@ -17,7 +17,7 @@ final class ValidationErrors {
     return byField.isEmpty();
   }
 
-  /// One bad field is an INVALID_REQUEST, several are a VALIDATION_ERROR.
+  /// Returns INVALID_REQUEST for one invalid field and VALIDATION_ERROR for several.
   KintsugiException ofBody() {
     return failure(
         byField.size() == 1 ? FailureCode.INVALID_REQUEST : FailureCode.VALIDATION_ERROR);

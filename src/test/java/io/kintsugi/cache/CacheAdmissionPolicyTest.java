@@ -7,7 +7,7 @@ import io.kintsugi.cache.CacheConfig.Mode;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 
-/// B7: of what a copy is kept.
+/// Tests cache admission (B7).
 class CacheAdmissionPolicyTest {
   private static final long PLENTY = 1L << 40;
 

@@ -39,7 +39,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// B7, F13: the cache alone, spoken to over the bus.
+/// Tests the offline cache through its bus API (B7, F13).
 @Timeout(60)
 class CacheVerticleTest {
   private static final long LIMIT_BYTES = 4_000_000;
@@ -168,11 +168,11 @@ class CacheVerticleTest {
   }
 
   @Test
-  @DisplayName("B7: copies survive a restart, and what was never finished does not")
+  @DisplayName("B7: entries survive a restart and incomplete files are deleted")
   void copiesSurviveARestart() throws Exception {
     store(1, content(1, 100_000));
     Files.writeString(file(1).resolveSibling(version(2) + ".part"), "half");
-    Files.writeString(directory.resolve("cache").resolve("readme"), "of somebody else");
+    Files.writeString(directory.resolve("cache").resolve("readme"), "unrelated file");
     restart();
     assertThat(read(1, 0, 100_000)).isEqualTo(content(1, 100_000));
     assertThat(view().copies()).isEqualTo(1);
@@ -184,7 +184,7 @@ class CacheVerticleTest {
 
   @ParameterizedTest
   @ValueSource(ints = {3, 60, 64, 70, 200_000})
-  @DisplayName("B7: a damaged copy is not given out, and is dropped")
+  @DisplayName("B7: a corrupt entry is dropped instead of served")
   void aDamagedCopyIsDropped(int at) throws Exception {
     store(1, content(1, 300_000));
     var bytes = Files.readAllBytes(file(1));
@@ -199,7 +199,7 @@ class CacheVerticleTest {
     assertThat(read(1, 0, 300_000)).isEqualTo(content(1, 300_000));
   }
 
-  /// Both threads of the disk have no time until this is counted down.
+  /// Blocks both disk threads until the returned latch is released.
   private static CountDownLatch hold(WorkerExecutor disk) {
     var held = new CountDownLatch(1);
     for (int thread = 0; thread < 2; thread++) {
@@ -209,7 +209,7 @@ class CacheVerticleTest {
   }
 
   @Test
-  @DisplayName("B7: no copy is made in the place of a damaged one that is yet to be removed")
+  @DisplayName("B7: a corrupt entry is not replaced until it is deleted")
   void noCopyIsMadeWhereADamagedOneIsYetToBeRemoved() throws Exception {
     store(1, content(1, 1000));
     Files.write(file(1), content(2, 1000));
@@ -272,7 +272,7 @@ class CacheVerticleTest {
   }
 
   @Test
-  @DisplayName("B7: a copy that cannot be read just now is not taken for damaged")
+  @DisplayName("B7: a temporarily unreadable entry is kept")
   void aCopyThatCannotBeReadStays() throws Exception {
     store(1, content(1, 1000));
     var aside = file(1).resolveSibling("aside");
@@ -289,7 +289,7 @@ class CacheVerticleTest {
     for (int i = 0; i < 10; i++) {
       store(i, content(i, 400_000 - 100));
     }
-    // The first is used again; so the second is the longest unused.
+    // Reading entry 0 makes entry 1 the least recently used.
     read(0, 0, 1);
     store(10, content(10, 400_000));
     assertThat(view().bytes()).isLessThanOrEqualTo(LIMIT_BYTES);
@@ -300,7 +300,7 @@ class CacheVerticleTest {
   }
 
   @Test
-  @DisplayName("B7: the order of use survives a restart")
+  @DisplayName("B7: the LRU order survives a restart")
   void theOrderOfUseSurvivesARestart() throws Exception {
     for (int i = 0; i < 9; i++) {
       store(i, content(i, 400_000));
@@ -352,6 +352,6 @@ class CacheVerticleTest {
     vertx.undeploy(deployment).await();
     start("off");
     assertThat(want(3, 100)).isEqualTo("off");
-    assertThat(read(1, 0, 100)).as("what is there is given out all the same").hasSize(100);
+    assertThat(read(1, 0, 100)).as("existing entries are still served").hasSize(100);
   }
 }

@@ -71,13 +71,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// What follows in the catalog from origins that are away: rows that are opened, copies that are
-/// added and dropped, segments that are swapped.
+/// Tests backfilling, trimming and restriping after origin outages.
 class CatalogAbsenceIT {
   private static final Instant SINCE = Instant.parse("2026-01-01T00:00:00Z");
   private static final long LEASE_MILLIS = 3_600_000;
 
-  /// Objects that are raced for at once.
   private static final int LANES = 8;
 
   private static House house;
@@ -128,7 +126,7 @@ class CatalogAbsenceIT {
             List.of()));
   }
 
-  /// All origins but those that are away, each a domain of its own.
+  /// Returns writable origins, each in its own failure domain.
   private static List<Spot> spots(int from, int to) {
     return IntStream.range(from, to).mapToObj(i -> new Spot("o" + i, "d" + i, true)).toList();
   }
@@ -173,7 +171,7 @@ class CatalogAbsenceIT {
     var copy = fresh(1, "o5");
     assertThat(house.ask(MOVE_SHARDS, add(task, copy)).movedIndexes()).containsExactly(1);
     assertThat(house.ask(MOVE_SHARDS, add(task, copy)).movedIndexes())
-        .as("asked again")
+        .as("retry")
         .containsExactly(1);
     assertThat(segment("k").locations()).hasSize(4).contains(copy);
     settle(task);
@@ -183,7 +181,7 @@ class CatalogAbsenceIT {
   }
 
   @Test
-  @DisplayName("T9: origins that die one after the other are not absent at once")
+  @DisplayName("T9: successive origin failures do not count as simultaneous")
   void whatWasRebuiltIsMissedWhereItsCopyWas() {
     put("k");
     absent("o1");
@@ -210,13 +208,13 @@ class CatalogAbsenceIT {
             new Spot("o7", "d7", false));
     assertThat(rebuild(List.of("o1"), 1, twins)).isEqualTo(new RebuildsOpened(0, 1, 0, null));
     assertThat(rebuild(List.of("o1", "o4"), 2, spots(0, 8)))
-        .as("it has one shard of parity")
+        .as("only one parity shard")
         .isEqualTo(new RebuildsOpened(0, 0, 1, null));
     assertThat(house.sql("SELECT count(*) FROM heal_task")).isZero();
   }
 
   @Test
-  @DisplayName("a domain that holds only what is there twice is free for what is there nowhere")
+  @DisplayName("A failure domain that has only duplicate shards can receive a missing shard")
   void whatIsThereTwiceKeepsNoDomainTaken() {
     put("k");
     absent("o1");
@@ -238,18 +236,18 @@ class CatalogAbsenceIT {
     rebuild(List.of("o1"), 1, spots(2, 8));
     var task = claim();
     assertThat(house.ask(MOVE_SHARDS, add(task, fresh(2, "o5"))).movedIndexes())
-        .as("shard 2 is where it was")
+        .as("shard 2 is still available")
         .isEmpty();
     house.ask(NOTE_ABSENCES, new NoteAbsences(List.of(), List.of("o1")));
     assertThat(house.ask(MOVE_SHARDS, add(task, fresh(1, "o5"))).movedIndexes())
-        .as("its origin is back")
+        .as("the origin has recovered")
         .isEmpty();
     absent("o1");
     var first = house.bus.request(MOVE_SHARDS, add(task, fresh(1, "o5")));
     var second = house.bus.request(MOVE_SHARDS, add(task, fresh(1, "o6")));
     int added =
         House.await(first).movedIndexes().size() + House.await(second).movedIndexes().size();
-    assertThat(added).as("of two at once one is added").isEqualTo(1);
+    assertThat(added).as("copies added by two concurrent requests").isEqualTo(1);
     assertThat(segment("k").locations()).hasSize(4);
   }
 
@@ -268,11 +266,11 @@ class CatalogAbsenceIT {
     var trim = claim();
     assertThat(trim.cause()).isEqualTo("surplus");
     absent("o1");
-    assertThat(trim(trim, added, original)).as("what is kept is away").isEmpty();
+    assertThat(trim(trim, added, original)).as("the kept copy's origin is out").isEmpty();
     house.ask(NOTE_ABSENCES, new NoteAbsences(List.of(), List.of("o1")));
-    assertThat(trim(trim, added, fresh(1, "o4"))).as("what is kept has no row").isEmpty();
+    assertThat(trim(trim, added, fresh(1, "o4"))).as("the kept copy is unknown").isEmpty();
     damaged(trim, original);
-    assertThat(trim(trim, added, original)).as("what is kept was found damaged").isEmpty();
+    assertThat(trim(trim, added, original)).as("the kept copy is damaged").isEmpty();
     house.sql("DELETE FROM heal_damage");
     assertThat(trim(trim, added, original)).containsExactly(added.attemptId());
     assertThat(trim(trim, original, original)).as("itself").isEmpty();
@@ -295,8 +293,8 @@ class CatalogAbsenceIT {
     damaged(trim, original);
     damaged(trim, added);
     damaged(trim, original);
-    assertThat(trim(trim, added, original)).as("what is kept was found damaged").isEmpty();
-    assertThat(trim(trim, original, added)).as("so was the other").isEmpty();
+    assertThat(trim(trim, added, original)).as("the kept copy is damaged").isEmpty();
+    assertThat(trim(trim, original, added)).as("the other copy is damaged too").isEmpty();
     assertThat(
             house.sql(
                 "SELECT count(*) FROM lost_shard WHERE shard_index = 1"
@@ -348,7 +346,6 @@ class CatalogAbsenceIT {
         .isEmpty();
   }
 
-  /// A segment as it is written when origins are away.
   private Segment narrow(String key) {
     house.ask(
         CHANGE_BUCKET, new ChangeBucket(bucket, new ErasureLayout(4, 1), null, null, null, null));
@@ -370,7 +367,7 @@ class CatalogAbsenceIT {
     var wide = house.segment(session, 0, 0, 200_000, new ErasureLayout(4, 1));
     var swap = new SwapSegment(session, task.taskId(), task.attempt(), old.writeId(), wide);
     assertThat(house.ask(SWAP_SEGMENT, swap).swapped()).isTrue();
-    assertThat(house.ask(SWAP_SEGMENT, swap).swapped()).as("asked again").isTrue();
+    assertThat(house.ask(SWAP_SEGMENT, swap).swapped()).as("retry").isTrue();
     settle(task);
     var entry = house.ask(FIND_OBJECT, new FindObject(bucket, "k", null));
     assertThat(entry.versionId()).isEqualTo(old.writeId());
@@ -421,7 +418,7 @@ class CatalogAbsenceIT {
     assertThat(house.sql("SELECT count(*) FROM segment WHERE live AND k = 4")).isZero();
   }
 
-  /// The statement that buries waits for the old segment, and began before there was a new one.
+  /// The delete waits for the old segment's lock, so its snapshot predates the new segment.
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void whatIsPutInTheLastPlaceOfADyingVersionDiesWithIt(boolean delete) throws SQLException {
@@ -459,7 +456,7 @@ class CatalogAbsenceIT {
   }
 
   @Test
-  @DisplayName("T13: overwrites and deletes race with heals 1000 times, and the last word wins")
+  @DisplayName("T13: an overwrite or delete takes effect in each of 1000 races with a heal")
   void overwritesAndDeletesRaceWithHeals() throws Exception {
     var random = new Random(13);
     int moved = 0;
@@ -482,7 +479,7 @@ class CatalogAbsenceIT {
         moved += all(lanes, races).stream().mapToInt(Integer::intValue).sum();
       }
     }
-    assertThat(moved).as("both have won").isBetween(1, 999);
+    assertThat(moved).as("both orderings occurred").isBetween(1, 999);
     assertThat(house.sql("SELECT count(*) FROM heal_task WHERE state = 'open'")).isZero();
   }
 
@@ -500,7 +497,7 @@ class CatalogAbsenceIT {
         segment.writeId(), 1, lost.attemptId(), lost.originId(), ShardStatus.MISSING, false, "");
   }
 
-  /// How many shards a heal moved, while its object was overwritten or deleted.
+  /// Races a heal against an overwrite or delete and returns the number of shards it moved.
   private int race(HealTask task, boolean delete, boolean healFirst) {
     var key = task.key();
     var move =
@@ -530,7 +527,7 @@ class CatalogAbsenceIT {
     return moved;
   }
 
-  /// Once its segment has died, a heal moves nothing, or has lost its claim.
+  /// A heal of a deleted segment either moves nothing or has lost its claim.
   private static int moved(Future<ShardsMoved> heal) {
     try {
       return House.await(heal).movedIndexes().size();
@@ -541,7 +538,7 @@ class CatalogAbsenceIT {
   }
 
   @Test
-  @DisplayName("T15: 200,000 damaged segments are claimed most endangered first, over restarts")
+  @DisplayName("T15: 200,000 damaged segments are claimed lowest redundancy first, across restarts")
   void aFloodIsOrderedAndNothingIsDropped() {
     house.sql(
         "INSERT INTO segment (write_id, owner_id, leaf, ordinal, at_offset, size_bytes, k, m,"

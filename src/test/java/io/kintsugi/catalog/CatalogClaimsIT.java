@@ -40,7 +40,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/// Claims end with the life of those who hold them, at once and for nobody else (A7, T8).
+/// Tests that heal claims are released as soon as their owner's session ends (A7, T8).
 class CatalogClaimsIT {
   private static final long LEASE = 60_000;
   private static final String HOLDER = "node-1/heal";
@@ -100,7 +100,7 @@ class CatalogClaimsIT {
         task.taskId(), task.attempt(), owner, outcome, null, "because", retryMillis, false);
   }
 
-  /// Since the last session was opened, which gave the claims of earlier lives back.
+  /// Measured from the opening of the last session, which released the claims.
   private static long waitingSeconds() {
     return house.sql(
         "SELECT extract(epoch FROM (SELECT max(due) FROM heal_task) - max(opened))::bigint"
@@ -115,8 +115,8 @@ class CatalogClaimsIT {
     var now = session(HOLDER, "life-2");
     var second = claim(now, 1).getFirst();
     assertThat(second.taskId()).isEqualTo(first.taskId());
-    assertThat(second.attempt()).as("the attempts stay counted").isEqualTo(2);
-    assertThat(second.failures()).as("and are no failures").isZero();
+    assertThat(second.attempt()).as("attempts include the abandoned claim").isEqualTo(2);
+    assertThat(second.failures()).as("failures exclude the abandoned claim").isZero();
     assertThat(
             house.sql(
                 "SELECT count(*) FROM write_session WHERE closed IS NULL AND life = 'life-1'"))
@@ -140,7 +140,7 @@ class CatalogClaimsIT {
       assertThat(house.refusal(MOVE_SHARDS, move).detail("what")).isEqualTo("session");
       var again = new ClaimHeals(before, 1, LEASE, false, null);
       assertThat(house.refusal(CLAIM_HEALS, again).detail("what")).isEqualTo("session");
-      assertThat(claim("somebody", 1)).as("round %s", round).hasSize(round == 0 ? 1 : 0);
+      assertThat(claim("other", 1)).as("round %s", round).hasSize(round == 0 ? 1 : 0);
     }
   }
 
@@ -160,8 +160,7 @@ class CatalogClaimsIT {
     assertThat(house.ask(GET_QUEUE, new GetQueue()).running()).isEqualTo(3);
   }
 
-  /// Two processes that bear one name by mistake: the later closes the earlier's session once, and
-  /// then both go on.
+  /// If two processes share a name by mistake, the later one closes the other's session only once.
   @Test
   void anEarlierLifeThatStillLivesDoesNotCloseTheLaterOnesSession() {
     damaged("k");
@@ -171,8 +170,8 @@ class CatalogClaimsIT {
     var earlierAgain = session(HOLDER, "life-1");
     assertThat(claim(earlierAgain, 1)).isEmpty();
     session(HOLDER, "life-2");
-    assertThat(claim(later, 1)).as("it is open").isEmpty();
-    assertThat(claim(earlierAgain, 1)).as("so is this").isEmpty();
+    assertThat(claim(later, 1)).as("the later session is still open").isEmpty();
+    assertThat(claim(earlierAgain, 1)).as("the earlier process's new session is still open").isEmpty();
   }
 
   @Test
@@ -183,7 +182,7 @@ class CatalogClaimsIT {
     house.ask(CLOSE_SESSION, new CloseSession(session));
     house.ask(CLOSE_SESSION, new CloseSession(session));
     assertThat(house.ask(GET_QUEUE, new GetQueue()).due()).isEqualTo(1);
-    assertThat(claim("somebody", 1)).hasSize(1);
+    assertThat(claim("other", 1)).hasSize(1);
   }
 
   @Test
@@ -195,19 +194,19 @@ class CatalogClaimsIT {
         "UPDATE write_session SET lease_until = now() - interval '1 s' WHERE session_id = '"
             + session
             + "'");
-    assertThat(claim("somebody", 1)).isEmpty();
+    assertThat(claim("other", 1)).isEmpty();
     session(HOLDER, "life-1");
-    assertThat(claim("somebody", 1)).hasSize(1);
+    assertThat(claim("other", 1)).hasSize(1);
   }
 
   @Test
   void aTaskThatOutlivesNoneOfItsOwnersWaitsLongerEachTime() {
     damaged("k");
     for (int life = 1; life <= 3; life++) {
-      assertThat(claim(session(HOLDER, "life-" + life), 1)).as("life %s", life).hasSize(1);
+      assertThat(claim(session(HOLDER, "life-" + life), 1)).as("process %s", life).hasSize(1);
     }
     assertThat(claim(session(HOLDER, "life-4"), 1)).hasSize(1);
-    assertThat(claim(session(HOLDER, "life-5"), 1)).as("it waits").isEmpty();
+    assertThat(claim(session(HOLDER, "life-5"), 1)).as("the task backs off").isEmpty();
     assertThat(waitingSeconds()).isEqualTo(5);
     house.sql("UPDATE heal_task SET due = now()");
     var task = claim(session(HOLDER, "life-6"), 1).getFirst();
@@ -219,7 +218,7 @@ class CatalogClaimsIT {
     house.ask(SETTLE_HEAL, end(next, now, "retry", 0));
     claim(now, 1);
     session(HOLDER, "life-8");
-    assertThat(waitingSeconds()).as("a claim that was settled ends the row").isZero();
+    assertThat(waitingSeconds()).as("a completed claim resets the backoff").isZero();
   }
 
   @Test

@@ -90,8 +90,8 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
 
-/// What may be taken away, and when (T5, T12, T13, T18). The catalog errs to one side only: what
-/// something could still point to stays.
+/// Tests that the catalog never releases data for deletion while it could still be referenced (T5,
+/// T12, T13, T18).
 class CatalogCollectIT {
   private static final String LIFE = House.ORIGIN_INCARNATION;
   private static House house;
@@ -181,7 +181,7 @@ class CatalogCollectIT {
     var dead = put("k");
     var alive = put("k");
     endSession();
-    assertThat(retire()).as("within the grace").isZero();
+    assertThat(retire()).as("within the grace period").isZero();
     age();
     assertThat(retire()).isEqualTo(1);
     assertThat(remnants("o0")).extracting(Remnant::writeId).containsExactly(dead.writeId());
@@ -194,7 +194,7 @@ class CatalogCollectIT {
     var dead = put("k");
     put("k");
     age();
-    assertThat(retire()).as("session open, low water below").isZero();
+    assertThat(retire()).as("the session can still retry the commit").isZero();
     long counter = WriteId.parse(dead.writeId()).counter();
     house.ask(RENEW_SESSION, new RenewSession(session, counter));
     assertThat(retire()).isZero();
@@ -212,9 +212,9 @@ class CatalogCollectIT {
     confirm("o0");
     confirm("o1");
     assertThat(remnants("o0")).isEmpty();
-    assertThat(count("segment", dead.writeId())).as("o2 stays away").isEqualTo(1);
+    assertThat(count("segment", dead.writeId())).as("o2 has not confirmed").isEqualTo(1);
     assertThat(count("version", dead.writeId())).isEqualTo(1);
-    assertThat(remnants("o2")).as("it comes back with a stale shard").hasSize(1);
+    assertThat(remnants("o2")).as("o2 returns with a stale shard").hasSize(1);
     confirm("o2");
     assertThat(count("segment", dead.writeId())).isZero();
     assertThat(count("version", dead.writeId())).isZero();
@@ -260,7 +260,7 @@ class CatalogCollectIT {
                     + " JOIN bucket b USING (bucket_id) WHERE b.name = '"
                     + bucket
                     + "'"))
-        .as("only the last one")
+        .as("only the current version remains")
         .isEqualTo(1);
   }
 
@@ -279,7 +279,7 @@ class CatalogCollectIT {
     house.ask(
         MOVE_SHARDS,
         new MoveShards(session, task.taskId(), task.attempt(), segment.writeId(), List.of(move)));
-    assertThat(remnants("o1")).as("within the grace").isEmpty();
+    assertThat(remnants("o1")).as("within the grace period").isEmpty();
     age();
     assertThat(remnants("o1")).extracting(Remnant::attemptId).containsExactly(old.attemptId());
     confirm("o1");
@@ -352,7 +352,7 @@ class CatalogCollectIT {
     assertThat(judge("o0").quarantine()).as("session open").isEmpty();
     endSession();
     assertThat(judge("o0").quarantine()).containsExactly(name);
-    assertThat(judge("o0").quarantine()).as("its mover died").containsExactly(name);
+    assertThat(judge("o0").quarantine()).as("repeated after a collector crash").containsExactly(name);
     var moved = List.of(new NameMoved(name, 77));
     house.ask(SETTLE_NAMES, new SettleNames("o0", moved, List.of(), 0, 0));
     assertThat(judge("o0")).isEqualTo(new NamesJudged(List.of(), List.of(), List.of(), null));
@@ -429,16 +429,16 @@ class CatalogCollectIT {
     put("k");
     endSession();
     house.ask(NOTE_PACKS, note);
-    assertThat(house.sql("SELECT count(*) FROM unreferenced")).as("dead, in the grace").isZero();
+    assertThat(house.sql("SELECT count(*) FROM unreferenced")).as("deleted, within the grace period").isZero();
     age();
     retire();
     assertThat(remnants("o0")).extracting(Remnant::packed).containsExactly(true);
     house.ask(NOTE_PACKS, note);
-    assertThat(house.sql("SELECT count(*) FROM unreferenced")).as("a remnant there").isZero();
+    assertThat(house.sql("SELECT count(*) FROM unreferenced")).as("a garbage shard still refers to the pack").isZero();
     confirm("o0");
     house.ask(NOTE_PACKS, note);
     assertThat(judge("o0").quarantine())
-        .as("its grace began when the last of it died")
+        .as("the grace period started with the last deletion")
         .containsExactly(pack);
     house.ask(
         SETTLE_NAMES, new SettleNames("o0", List.of(new NameMoved(pack, 4096)), List.of(), 0, 0));
@@ -454,7 +454,7 @@ class CatalogCollectIT {
     age();
     assertThat(judge("o0").quarantine()).isEmpty();
     house.ask(RENEW_SESSION, new RenewSession(packer, 8));
-    assertThat(judge("o0").quarantine()).as("sealed: low water passed it").containsExactly(pack);
+    assertThat(judge("o0").quarantine()).as("the low watermark has passed the pack").containsExactly(pack);
   }
 
   @Test
@@ -472,7 +472,7 @@ class CatalogCollectIT {
   }
 
   @Test
-  @DisplayName("neither a part nor a heal points into a pack that is being collected")
+  @DisplayName("Neither a part nor a heal can reference a pack that is marked for deletion")
   void noPartAndNoHealGoesIntoACondemnedPack() {
     var whole = put("whole");
     var lost = whole.locations().get(1);
@@ -530,7 +530,7 @@ class CatalogCollectIT {
     }
   }
 
-  /// He looked before it was condemned, and commits after.
+  /// The transaction checks the fence before the pack is marked and commits afterwards.
   @Test
   void aPackIsNotHandedOutWhileSomebodyIsAtWorkWhoDoesNotKnow() throws Exception {
     var packer = house.session();
@@ -544,14 +544,14 @@ class CatalogCollectIT {
       statement.execute("SELECT FROM write_session WHERE session_id = '" + session + "' FOR SHARE");
       assertThat(judge("o1").quarantine()).isEmpty();
       assertThat(house.refusal(COMMIT_OBJECT, commitment(packed(pack))).detail("what"))
-          .as("from now on nobody comes in")
+          .as("new commits are fenced")
           .isEqualTo("session");
       statement.execute(
           "INSERT INTO location VALUES ('%s', 0, '%s', 'o1', '%s', '%s', 0, 9, 'landed')"
               .formatted(uuid(house.id(session)), uuid(house.id(session)), LIFE, pack));
       late.commit();
       assertThat(judge("o1").quarantine()).isEmpty();
-      assertThat(judge("o1").restore()).as("it never left its place").containsExactly(pack);
+      assertThat(judge("o1").restore()).as("the pack is referenced again").containsExactly(pack);
       statement.execute("DELETE FROM location WHERE container = '" + pack + "'");
       late.commit();
       assertThat(judge("o1").quarantine()).containsExactly(pack);
@@ -575,8 +575,8 @@ class CatalogCollectIT {
     }
   }
 
-  /// A database of an older state: the session was open when it was saved, and what was committed
-  /// under it later is in no row. Without a journal nobody has compared it with the origins.
+  /// Simulates a restored backup in which the session is still open and its later commits are
+  /// missing. Only the journal can rule that out.
   @Test
   void whatASessionLeftOpenLongAgoMayHaveWrittenIsNobodysOnlyWhereAJournalIsKept() {
     var early = name(house.segment(session, 0, 0, 10, new ErasureLayout(2, 1)), 0);
@@ -596,11 +596,11 @@ class CatalogCollectIT {
         House.second(house, new JsonObject().put("journal", true).put("graceMillis", 3_600_000))) {
       var request = new JudgeNames(epoch(), "o0", null, 1000);
       assertThat(journalled.refusal(JUDGE_NAMES, request).code())
-          .as("not compared yet")
+          .as("the catalog is fenced")
           .isEqualTo(FailureCode.UNAVAILABLE);
       journalled.ask(SET_GUARD, new SetGuard("free", null, null));
       assertThat(journalled.refusal(JUDGE_NAMES, request).code())
-          .as("what is dead is not in the journal")
+          .as("the journal does not respond")
           .isEqualTo(FailureCode.TIMEOUT);
       journalled.bus.handle(JournalContract.REACH, _ -> Future.succeededFuture(new Reached(1)));
       assertThat(journalled.ask(JUDGE_NAMES, request).quarantine())
@@ -625,7 +625,7 @@ class CatalogCollectIT {
     assertThat(judge("o0").quarantine()).containsExactly(name);
   }
 
-  /// Its number is higher than any that was given back when the name was moved.
+  /// The open transaction has a higher id than any transaction completed before the move.
   @Test
   void whoeverWasAtWorkWhenANameWasCondemnedIsWaitedForBeforeItIsRemoved() {
     var name = name(house.segment(session, 0, 0, 10, new ErasureLayout(2, 1)), 0);
@@ -682,7 +682,6 @@ class CatalogCollectIT {
     assertThat(house.ask(HOLD_COLLECTION, new HoldCollection("me", false)).held()).isTrue();
   }
 
-  /// One row per version ever written would be a leak.
   @Test
   void noRowIsLeftOfWhatIsGone() {
     house.ask(CHANGE_BUCKET, new ChangeBucket(bucket, null, null, null, null, null, "Enabled"));
@@ -704,12 +703,12 @@ class CatalogCollectIT {
     }
     endSession();
     retire();
-    assertThat(versions()).as("within the grace").isEqualTo(6);
+    assertThat(versions()).as("within the grace period").isEqualTo(6);
     age();
     house.sql("UPDATE version SET created = created - interval '2 hours'");
     house.sql("UPDATE upload SET created = created - interval '2 hours'");
     assertThat(retire()).isEqualTo(3);
-    assertThat(versions()).as("markers hold no bytes").isEqualTo(3);
+    assertThat(versions()).as("delete markers need no confirmation").isEqualTo(3);
     for (var origin : List.of("o0", "o1", "o2")) {
       confirm(origin);
     }

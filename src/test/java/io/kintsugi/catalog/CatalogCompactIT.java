@@ -57,8 +57,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
 
-/// Rows that leave a pack of which little lives (T13): exactly those that still point there, and
-/// nothing lies anywhere afterwards that nobody knows of.
+/// Tests that pack compaction updates only current locations and loses track of no copy (T13).
 class CatalogCompactIT {
   private static final String LIFE = House.ORIGIN_INCARNATION;
   private static final long RECORD_BYTES = 1000;
@@ -104,7 +103,7 @@ class CatalogCompactIT {
     return house.ask(HOLD_COLLECTION, new HoldCollection("me", false)).epoch();
   }
 
-  /// With its shard 0 in the old pack of o0.
+  /// Commits an object whose shard 0 is in the old pack on o0.
   private Segment put(String key) {
     var segment = house.segment(session, 0, 0, 100, new ErasureLayout(1, 2));
     var locations = new ArrayList<>(segment.locations());
@@ -177,7 +176,7 @@ class CatalogCompactIT {
     for (int i = 6; i < 10; i++) {
       House.await(delete(bucket, "k" + i));
     }
-    assertThat(house.ask(FIND_SPARSE, request).packs()).as("it dies by itself").isEmpty();
+    assertThat(house.ask(FIND_SPARSE, request).packs()).as("an empty pack needs no compaction").isEmpty();
   }
 
   @Test
@@ -186,7 +185,7 @@ class CatalogCompactIT {
     var two = put("two");
     var request = move(one, two);
     assertThat(house.ask(MOVE_RECORDS, request).moved()).isEqualTo(2);
-    assertThat(house.ask(MOVE_RECORDS, request).moved()).as("asked again").isEqualTo(2);
+    assertThat(house.ask(MOVE_RECORDS, request).moved()).as("retry").isEqualTo(2);
     assertThat(location("two"))
         .isEqualTo(
             new ShardLocation(
@@ -208,7 +207,7 @@ class CatalogCompactIT {
 
   @Test
   void whatMovedOnOrDiedMeanwhileIsLeftAlone() {
-    var mended = put("mended");
+    var mended = put("healed");
     var overwritten = put("overwritten");
     var alive = put("alive");
     var request = move(mended, overwritten, alive);
@@ -230,7 +229,7 @@ class CatalogCompactIT {
             List.of(new Move(at.attemptId(), elsewhere))));
     put("overwritten");
     assertThat(house.ask(MOVE_RECORDS, request).moved()).isEqualTo(1);
-    assertThat(location("mended")).isEqualTo(elsewhere);
+    assertThat(location("healed")).isEqualTo(elsewhere);
     assertThat(location("overwritten").packed()).extracting(PackLocation::pack).isEqualTo(old);
     assertThat(location("alive").packed()).extracting(PackLocation::pack).isEqualTo(fresh);
     assertThat(rows("location", fresh)).isEqualTo(1);
@@ -296,7 +295,7 @@ class CatalogCompactIT {
     house.ask(MOVE_RECORDS, move(one));
     var note = new NotePacks("o0", List.of(new PackSeen(old, 1024)));
     house.ask(NOTE_PACKS, note);
-    assertThat(remnants("o0")).as("readers may still be there").isEmpty();
+    assertThat(remnants("o0")).as("readers may still use the old pack").isEmpty();
     assertThat(house.sql("SELECT count(*) FROM unreferenced")).isZero();
     age();
     house.ask(CONFIRM_GONE, new ConfirmGone("o0", LIFE, remnants("o0"), 0));

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// B2: what was done to keys of trees and has not reached every origin, as the catalog keeps it.
+/// Tests the storage of write intents for federated buckets (B2).
 class CatalogDeedIT {
   private static final String ONE = "1".repeat(64);
   private static final Instant AT = Instant.parse("2026-01-02T03:04:05.123456789Z");
@@ -93,13 +93,13 @@ class CatalogDeedIT {
 
   @Test
   @DisplayName(
-      "a deletion stays noted until every origin has it, with what was known of their files")
+      "A delete intent and its fingerprints persist until every origin has applied it")
   void aDeletionStaysUntilEveryOriginHasIt() {
     house.ask(CatalogTreeContract.SAVE_FILE_RECORD, new SaveFileRecord("box", "k", OLD, ONE));
     var deed = open(1, Deed.DELETED, false, seen(false), silent(null));
     assertThat(deed.places()).contains(silent(OLD));
     assertThat(open(1, Deed.DELETED, false, seen(false), silent(null)))
-        .as("asked again")
+        .as("retry")
         .isEqualTo(deed);
     keep(deed, silent(OLD));
     assertThat(found()).singleElement().extracting(Deed::places).isEqualTo(List.of(silent(OLD)));
@@ -109,9 +109,9 @@ class CatalogDeedIT {
                 .deeds())
         .hasSize(1);
     assertThat(withDeeds()).containsExactly("b-1");
-    assertThat(claim("nas")).as("nothing is left there").isEmpty();
+    assertThat(claim("nas")).as("no replica is pending on nas").isEmpty();
     assertThat(claim("box")).hasSize(1);
-    assertThat(claim("box")).as("handed out").isEmpty();
+    assertThat(claim("box")).as("already claimed").isEmpty();
     house.ask(
         CatalogWriteIntentContract.SETTLE_DEED,
         new SettleDeed(deed.id(), "b-1", "k", List.of(), List.of(), 0));
@@ -124,19 +124,19 @@ class CatalogDeedIT {
   }
 
   @Test
-  @DisplayName("what an earlier life of the node left open is handed out at once")
+  @DisplayName("Intents left open by a node's earlier process can be claimed immediately")
   void whatAnEarlierLifeLeftIsHandedOut() {
     open(1, Deed.WRITTEN, true, seen(true));
     house.ask(CatalogWriteIntentContract.RELEASE_DEEDS, new ReleaseDeeds("node-1", "now"));
     house.ask(CatalogWriteIntentContract.RELEASE_DEEDS, new ReleaseDeeds("node-2", "later"));
-    assertThat(claim("nas")).as("it is being worked on").isEmpty();
+    assertThat(claim("nas")).as("still in progress").isEmpty();
     house.ask(CatalogWriteIntentContract.RELEASE_DEEDS, new ReleaseDeeds("node-1", "later"));
     assertThat(claim("nas")).singleElement().extracting(Deed::open).isEqualTo(true);
   }
 
   @Test
   @DisplayName(
-      "what is written is known by its hash at once, though size and time are the old ones")
+      "A write updates the checksum even if size and modification time are unchanged")
   void whatIsWrittenIsKnown() {
     var file = new FileName("nas", "a/k");
     house.ask(
@@ -147,7 +147,7 @@ class CatalogDeedIT {
             house
                 .ask(CatalogTreeContract.FIND_FILE_RECORDS, new FindFileRecords(List.of(file)))
                 .records())
-        .as("nobody knows which content stands there now")
+        .as("the content is unknown during the write")
         .isEmpty();
     house.ask(
         CatalogWriteIntentContract.SETTLE_DEED,
@@ -171,7 +171,7 @@ class CatalogDeedIT {
 
   @Test
   @DisplayName(
-      "of two who write a key one is told to try again; one that came to nothing is undone")
+      "A concurrent write is rejected, and an undo restores the previous intent")
   void aWritingThatCameToNothingLeavesWhatWasNoted() {
     var deleted = open(1, Deed.DELETED, false, silent(null));
     keep(deleted, silent(null));

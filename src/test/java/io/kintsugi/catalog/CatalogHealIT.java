@@ -58,7 +58,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// The durable heal queue (A5, A7): reports merge, claims never meet, damage is never dropped.
+/// Tests the heal queue: reports merge, claims are exclusive and damage is never dropped (A5, A7).
 class CatalogHealIT {
   private static final long LEASE = 60_000;
   private static House house;
@@ -196,7 +196,7 @@ class CatalogHealIT {
   }
 
   @Test
-  @DisplayName("T16: a shard out of reach on an origin that is here counts as absent after a while")
+  @DisplayName("T16: an unreachable shard on a reachable origin counts as absent after a timeout")
   void whatIsOutOfReachForLongIsAbsent() {
     var seen = as(ShardStatus.UNREACHABLE, damage(put("k"), 0));
     assertThat(report(null, seen)).isEqualTo(1);
@@ -204,12 +204,12 @@ class CatalogHealIT {
     house.sql("UPDATE heal_damage SET since = since - interval '31 minutes'");
     report(null, seen);
     assertThat(claimed(1_800_000L))
-        .as("met again, it is as old as it was")
+        .as("a repeated report does not reset the timer")
         .isEqualTo(ShardStatus.ABSENT);
-    assertThat(claimed(null)).as("what is away stays away").isEqualTo(ShardStatus.UNREACHABLE);
+    assertThat(claimed(null)).as("the timeout is disabled").isEqualTo(ShardStatus.UNREACHABLE);
     report(null, as(ShardStatus.CORRUPT, seen));
     report(null, seen);
-    assertThat(claimed(1_800_000L)).as("it could be read since").isEqualTo(ShardStatus.UNREACHABLE);
+    assertThat(claimed(1_800_000L)).as("different evidence resets the timer").isEqualTo(ShardStatus.UNREACHABLE);
   }
 
   @Test
@@ -305,7 +305,7 @@ class CatalogHealIT {
     assertThat(house.ask(MOVE_SHARDS, dead).movedIndexes()).isEmpty();
   }
 
-  /// From a file into a pack, from pack to pack, and back into a file.
+  /// Moves a shard from a file to a pack, to another pack and back to a file.
   @Test
   void aMoveSaysWhereInAPackTheShardLies() {
     var segment = put("k");
@@ -389,17 +389,17 @@ class CatalogHealIT {
     settle(claim("me", 1).getFirst(), "healthy", null);
     house.ask(CREATE_SCAN, new CreateScan("{}", Priority.NORMAL));
     var fresh = request("k", 3);
-    assertThat(fresh.status()).as("the scan is younger").isEqualTo("Queued");
+    assertThat(fresh.status()).as("the scan started after the heal").isEqualTo("Queued");
     var task = claim("me", 1).getFirst();
     assertThat(task.known()).isEmpty();
     settle(task, "healthy", null);
     assertThat(again(fresh).result()).isEqualTo(new HealResult(true, 0, 3, 0, null, List.of()));
     var joined = request("k", 3);
-    assertThat(joined.status()).as("completed since the scan began").isEqualTo("Completed");
+    assertThat(joined.status()).as("completed after the scan started").isEqualTo("Completed");
     assertThat(queue().due()).isZero();
     house.sql("UPDATE heal_task SET completed = completed - interval '10 minutes'");
     house.sql("UPDATE scan SET created = created - interval '1 hour'");
-    assertThat(request("k", 3).status()).as("who knows what happened since").isEqualTo("Queued");
+    assertThat(request("k", 3).status()).as("the result is too old").isEqualTo("Queued");
   }
 
   @Test
@@ -432,9 +432,9 @@ class CatalogHealIT {
     assertThat(again(request).status()).isEqualTo("Unrecoverable");
     assertThat(queue()).isEqualTo(new Queue(0, 0, 0, 1, 0, 1));
     report(null, damage(segment, 0));
-    assertThat(claim("me", 1)).as("known damage leaves the back-off alone").isEmpty();
+    assertThat(claim("me", 1)).as("known damage does not reset the backoff").isEmpty();
     assertThat(request("k", 3).status()).isEqualTo("Queued");
-    assertThat(claim("me", 1)).as("who asks does not wait").hasSize(1);
+    assertThat(claim("me", 1)).as("a request resets the backoff").hasSize(1);
   }
 
   @Test

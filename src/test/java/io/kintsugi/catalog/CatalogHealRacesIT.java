@@ -32,7 +32,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// Transactions on the heal queue that do not see one another's rows, and yet must not miss them.
+/// Tests races between heal queue transactions that cannot see each other's uncommitted rows.
 class CatalogHealRacesIT {
   private House house;
   private String session;
@@ -50,7 +50,7 @@ class CatalogHealRacesIT {
   }
 
   @Test
-  @DisplayName("A7: a request ends, however close together the last of its segments were mended")
+  @DisplayName("A7: a request completes even if its last segments are healed concurrently")
   void theLastTwoRowsOfARequestEndAtOnce() throws SQLException {
     var layout = new ErasureLayout(2, 1);
     var segments =
@@ -67,7 +67,7 @@ class CatalogHealRacesIT {
     try (var connection = house.connect();
         var held = connection.createStatement()) {
       connection.setAutoCommit(false);
-      // Both count what was mended before they end.
+      // Both transactions update this counter just before they commit.
       held.execute("SELECT FROM heal_count FOR UPDATE");
       for (var task : tasks) {
         var end =
@@ -83,7 +83,7 @@ class CatalogHealRacesIT {
         .isEqualTo("Completed");
   }
 
-  /// Runs what waits for `held`, which is committed then.
+  /// Sends a request while `blockingSql` holds its locks, and commits once the request is waiting.
   private void beside(String held, Runnable ask) throws SQLException {
     try (var connection = house.connect();
         var statement = connection.createStatement()) {
@@ -96,7 +96,7 @@ class CatalogHealRacesIT {
   }
 
   @Test
-  @DisplayName("A5: damage that is reported while a drain is paused stays in the queue")
+  @DisplayName("A5: damage reported while a drain is being paused stays queued")
   void aPauseTakesNoRowBackThatSomebodyReportsDamageOf() throws SQLException {
     house.put(session, "b-1", "k");
     house.sql(
@@ -115,7 +115,7 @@ class CatalogHealRacesIT {
   }
 
   @Test
-  @DisplayName("A7: what is asked for while another request for it is cancelled stays asked for")
+  @DisplayName("A7: cancelling a request does not affect a concurrent request for the same task")
   void aCancelledRequestTakesNoRowFromAnother() throws SQLException {
     house.put(session, "b-1", "k");
     var request = new OpenRequest("b-1", "k", null, Priority.HIGH, "OnDemand", 0, 1000);
@@ -133,7 +133,7 @@ class CatalogHealRacesIT {
   }
 
   @Test
-  @DisplayName("G5: what is being committed while rows are listed does not count as looked at")
+  @DisplayName("G5: a segment committed during a listing does not count as scanned")
   void theHorizonLiesBeforeWhatIsUnderWay() throws SQLException {
     house.put(session, "b-1", "before");
     var horizons = new ArrayList<Instant>();

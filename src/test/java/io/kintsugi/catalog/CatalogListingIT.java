@@ -26,14 +26,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Listings against a model that sorts all keys by their bytes and groups them in memory (F6).
+/// Compares object listings with an in-memory model (F6).
 class CatalogListingIT {
   private static final Comparator<String> BY_BYTES =
       (a, b) ->
           Arrays.compareUnsigned(
               a.getBytes(StandardCharsets.UTF_8), b.getBytes(StandardCharsets.UTF_8));
 
-  /// Few letters, so that keys meet; among them what sorts otherwise in UTF-16 than in UTF-8.
+  /// A small alphabet that produces shared prefixes and sorts differently in UTF-16 and UTF-8.
   private static final List<String> LETTERS =
       List.of("a", "b", "/", "//", "-", "%", "_", "ä", "\uFFFD", "\uD834\uDD1E", "\u0001", "z/");
 
@@ -76,7 +76,6 @@ class CatalogListingIT {
     }
   }
 
-  /// Follows the pages to the end and compares each.
   private static void walk(ListObjects request, Set<String> keys) {
     var after = request.after();
     var expected = model(request, keys);

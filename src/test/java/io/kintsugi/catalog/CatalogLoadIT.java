@@ -29,7 +29,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// Many writers at once, two catalogs on one database, and a database that goes away.
+/// Tests concurrent writers, two catalogs on one database and database outages.
 class CatalogLoadIT {
   private static final int CALLERS = 64;
   private House house = new House();
@@ -46,7 +46,7 @@ class CatalogLoadIT {
     house.close();
   }
 
-  /// Commits keys one after another until `total` of all askers are done.
+  /// Commits keys until all callers together have reached `total`.
   private Future<Void> ask(AtomicInteger next, int total, List<Committed> done) {
     int n = next.getAndIncrement();
     if (n >= total) {
@@ -62,7 +62,7 @@ class CatalogLoadIT {
         });
   }
 
-  /// As a writer does: what is unknown or could not be done now is asked for again.
+  /// Retries on UNAVAILABLE and TIMEOUT, as a real writer does.
   private Future<Committed> commit(CommitObject request, int tries) {
     return house
         .bus
@@ -91,8 +91,7 @@ class CatalogLoadIT {
     assertThat(house.sql("SELECT count(DISTINCT seq) FROM version")).isEqualTo(6000);
   }
 
-  /// While commits and deletes run in many transactions, a reader that goes on from the last seq it
-  /// saw must meet every seq exactly once, in order.
+  /// A reader that resumes from its last sequence number must see each change once and in order.
   @Test
   void whoReadsOnFromTheLastSeqMissesNothing() throws SQLException {
     var other = House.second(house);
@@ -142,7 +141,7 @@ class CatalogLoadIT {
   }
 
   @Test
-  @DisplayName("F6: a bucket that is never at rest can be told to keep versions, or no more")
+  @DisplayName("F6: versioning can be changed on a bucket under continuous load")
   void aBusyBucketCanBeChanged() {
     keepVersions("Enabled");
     var deletes = new AtomicInteger();

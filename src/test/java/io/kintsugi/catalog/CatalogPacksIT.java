@@ -51,7 +51,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// What the catalog says of packs, on a real database (A3, A7, G5).
+/// Tests the pack queries used by scans (A3, A7, G5).
 class CatalogPacksIT {
   private static final String PACK = "packs/00000000000000aa-";
   private static final Scope ALL = new Scope(List.of(), false);
@@ -72,7 +72,7 @@ class CatalogPacksIT {
     house.close();
   }
 
-  /// Puts an object whose copies lie at that offset of pack `number` on o0, o1 and o2.
+  /// Commits an object with replicas at this offset of pack `number` on o0, o1 and o2.
   private Segment put(String bucket, String key, int number, long offset) {
     var file = house.segment(session, 0, 0, 700, new ErasureLayout(1, 2));
     var places = new ArrayList<ShardLocation>();
@@ -161,7 +161,7 @@ class CatalogPacksIT {
   }
 
   @Test
-  @DisplayName("C4, G5: a scan without system objects leaves out neither blocks nor coverage")
+  @DisplayName("C4, G5: a scan that excludes system objects still covers blocks and records coverage")
   void onlyWhatTheSystemKeepsForItselfIsOutOfScope() {
     put("photos", "a", 1, 0);
     house.bucket(".blocks");
@@ -223,7 +223,6 @@ class CatalogPacksIT {
     assertThat(found.getFirst().key()).isEqualTo("a");
   }
 
-  /// A leaf holds what has a file, or should have; what a heal moves goes over.
   @Test
   void aSegmentIsInItsLeafUntilAllOfItLiesInPacks() {
     var whole = put("photos", "a", 1, 0);

@@ -69,8 +69,8 @@ import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// G1 and T12 together: the journal tells nothing of what was collected. A catalog that was brought
-/// back takes nothing for alive that is gone, and what is dead in it goes once more.
+/// Tests that a rebuilt catalog does not resurrect collected data and collects it again, since
+/// garbage collection is not journaled (G1, T12).
 class CatalogRebuildCollectedIT {
   private static final String LIFE = House.ORIGIN_INCARNATION;
   private static final List<String> ORIGINS = List.of("o0", "o1", "o2");
@@ -166,7 +166,7 @@ class CatalogRebuildCollectedIT {
   }
 
   @Test
-  @DisplayName("G1: what was collected before, within and after a snapshot stays dead, and goes")
+  @DisplayName("G1: data collected before, during or after a snapshot stays deleted and is purged")
   void whatWasCollectedIsNotAliveInARebuiltCatalog() throws SQLException {
     try (var lost = new House(LOST);
         var fromChanges = new House(HELD);
@@ -217,12 +217,12 @@ class CatalogRebuildCollectedIT {
               changes.stream().filter(c -> c.seq() > snapshot.seq()).toList(), false));
       var gone = kept.subList(0, 6).stream().map(Segment::writeId).toList();
       for (var found : List.of(fromChanges, fromSnapshot)) {
-        // Their bytes may still lie in packs.
+        // Their shards may still exist in packs.
         assertThat(found.ask(FIND_UNKNOWN, new FindUnknown(gone)).writeIds()).isEmpty();
         found.ask(FINISH_REBUILD, new FinishRebuild());
         assertThat(alive(found)).isEqualTo(alive(lost));
         free(found);
-        // What lies nowhere any more is confirmed like the rest: nothing of that name is there.
+        // Origins also confirm the deletion of files that no longer exist.
         collect(found, ORIGINS);
         for (var table : List.of("segment", "version", "location", "remnant")) {
           assertThat(found.sql("SELECT count(*) FROM " + table))
@@ -249,7 +249,7 @@ class CatalogRebuildCollectedIT {
   }
 
   @Test
-  @DisplayName("G1: a brake holds in a rebuilt catalog, until what its scans find lets it go")
+  @DisplayName("G1: safe mode survives a rebuild, and later scans count towards leaving it")
   void aBrakeOutlastsTheCatalogAndCanBeLetGo() {
     try (var lost = new House(LOST);
         var found = new House(HELD)) {
@@ -269,7 +269,7 @@ class CatalogRebuildCollectedIT {
   }
 
   @Test
-  @DisplayName("G1: the brake of a disk that was replaced does not come back with the catalog")
+  @DisplayName("G1: a rebuild does not restore the safe mode of a replaced disk")
   void aBrakeGoesWithItsDisk() {
     try (var lost = new House(LOST);
         var found = new House(HELD)) {
@@ -291,7 +291,7 @@ class CatalogRebuildCollectedIT {
   }
 
   @Test
-  @DisplayName("G1: a snapshot from before its tables had all of their columns is loaded")
+  @DisplayName("G1: a snapshot that predates some columns can be loaded")
   void anOlderSnapshotIsLoaded() {
     try (var lost = new House(LOST);
         var found = new House(HELD)) {
@@ -335,7 +335,7 @@ class CatalogRebuildCollectedIT {
       found.ask(SET_BRAKE, new SetBrake("o0", "too much is bad"));
       found.ask(DECLARE_LOST, new DeclareLost("o1", true, Instant.EPOCH));
 
-      found.ask(SET_GUARD, new SetGuard("forked", "it is another", null));
+      found.ask(SET_GUARD, new SetGuard("forked", "histories differ", null));
       found.ask(BEGIN_REBUILD, new BeginRebuild(true));
       found.ask(FINISH_REBUILD, new FinishRebuild());
       free(found);

@@ -101,15 +101,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// G1: a catalog filled from the changes of another is that other, row by row.
+/// Tests that replaying a catalog's changes reproduces it row by row (G1).
 class CatalogRebuildIT {
   private static final int CHANGES = 150;
   private static final long MIB_5 = 5L << 20;
   private static final String MD5 = "0cc175b9c0f1b6a831c399e269772661";
   private static final JsonObject HELD = new JsonObject().put("journal", true);
 
-  /// What must come back. Left out are numbers that nobody outside sees (a bucket is told by its
-  /// name), and what a scan or a heal finds out again: `verified`.
+  /// The data to compare. Excludes internal bucket ids and verification times, which are not
+  /// journaled.
   private static final Map<String, String> ROWS =
       new TreeMap<>(
           Map.ofEntries(
@@ -149,7 +149,7 @@ class CatalogRebuildIT {
     return all;
   }
 
-  /// A catalog in which all kinds of things happen, by chance.
+  /// Applies random operations of every kind to a catalog.
   private static final class Life {
     private final House house;
     private final Random random;
@@ -248,7 +248,6 @@ class CatalogRebuildIT {
       }
     }
 
-    /// Under a key that exists.
     private void refused() {
       var there = commitment(WritePrecondition.NONE);
       house.ask(COMMIT_OBJECT, there);
@@ -266,7 +265,7 @@ class CatalogRebuildIT {
           CHANGE_BUCKET, new ChangeBucket("photos", layout, "critical", null, "refuse", null));
     }
 
-    /// Any that is alive, the current one or not, a marker too.
+    /// Deletes a random version or delete marker.
     private void deleteVersion() {
       var versions = new ArrayList<String[]>();
       try (var connection = house.connect();
@@ -295,7 +294,6 @@ class CatalogRebuildIT {
       }
     }
 
-    /// Both go together.
     private void bucketWithUpload() {
       var bucket = house.bucket("gone").name();
       var id =
@@ -391,7 +389,7 @@ class CatalogRebuildIT {
           .orElse(null);
     }
 
-    /// A copy beside one of an absent origin; at times one of the two goes again.
+    /// Adds a copy of a shard whose origin is out, and sometimes trims the original.
     private void absentShard() {
       var put = commitment(WritePrecondition.NONE);
       house.ask(COMMIT_OBJECT, put);
@@ -473,7 +471,7 @@ class CatalogRebuildIT {
     for (int at = 0; at < changes.size(); ) {
       int to = Math.min(changes.size(), at + 1 + random.nextInt(40));
       house.ask(REPLAY_CHANGES, new ReplayChanges(changes.subList(at, to), false));
-      // A question that is asked again does nothing.
+      // Replay is idempotent.
       house.ask(REPLAY_CHANGES, new ReplayChanges(changes.subList(at, to), false));
       at = to;
     }
@@ -481,7 +479,7 @@ class CatalogRebuildIT {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3})
-  @DisplayName("G1: replayed from the first change, and from a snapshot, every row is the same")
+  @DisplayName("G1: replay from the first change or from a snapshot reproduces every row")
   void replayedChangesGiveTheSameRows(long seed) throws SQLException {
     try (var lost = new House();
         var fromChanges = new House(HELD);
@@ -537,13 +535,13 @@ class CatalogRebuildIT {
       found.ask(REPLAY_CHANGES, new ReplayChanges(gap, true));
       found.ask(FINISH_REBUILD, new FinishRebuild());
       assertThat(found.sql("SELECT count(*) FROM bucket")).isEqualTo(2);
-      // The journal begins anew behind the gap.
+      // The change log restarts after the gap.
       assertThat(found.ask(GET_JOURNAL_STATE, new GetJournalState()).firstKept()).isEqualTo(3);
     }
   }
 
   @Test
-  @DisplayName("only what may have been committed is adopted: not what was refused or given up")
+  @DisplayName("Rejected and abandoned writes are not imported")
   void onlyWhatMayHaveBeenCommittedIsAdopted() {
     try (var lost = new House();
         var found = new House(HELD)) {
@@ -566,11 +564,11 @@ class CatalogRebuildIT {
       assertThat(found.ask(FIND_UNKNOWN, new FindUnknown(asked)).writeIds())
           .containsExactly(last.versionId());
 
-      // Begun before the key's last change: that one stays.
+      // A write that started before the key's last change is not imported.
       var before =
           new AdoptVersion(
               "bbb", "there", last.versionId(), last.info(), last.segments(), Instant.EPOCH);
-      assertThat(found.ask(ADOPT_VERSION, before).reason()).contains("changed later");
+      assertThat(found.ask(ADOPT_VERSION, before).reason()).contains("modified later");
       var after =
           new AdoptVersion(
               "bbb",
@@ -592,7 +590,7 @@ class CatalogRebuildIT {
   }
 
   @Test
-  @DisplayName("G1: two strays of one key follow one another, and none comes into a later bucket")
+  @DisplayName("G1: unjournaled versions are imported in order, unless they predate their bucket")
   void straysOfOneKeyFollowOneAnother() {
     try (var lost = new House();
         var found = new House(HELD)) {
@@ -610,7 +608,7 @@ class CatalogRebuildIT {
       assertThat(found.ask(ADOPT_VERSION, stray(second, began)).reason()).isNull();
       assertThat(found.ask(ADOPT_VERSION, stray(third, began.plusMillis(1))).reason()).isNull();
       assertThat(found.ask(ADOPT_VERSION, stray(old, Instant.EPOCH)).reason())
-          .contains("changed later");
+          .contains("modified later");
       found.ask(FINISH_REBUILD, new FinishRebuild());
       assertThat(
               found.sql(
@@ -624,7 +622,7 @@ class CatalogRebuildIT {
   }
 
   @Test
-  @DisplayName("G1: that an older version was re-laid does not keep a stray of its key away")
+  @DisplayName("G1: restriping an older version does not prevent an import")
   void aStrayFollowsWhatWasRelaidMeanwhile() {
     try (var lost = new House();
         var found = new House(HELD)) {
@@ -642,8 +640,8 @@ class CatalogRebuildIT {
       found.ask(BEGIN_REBUILD, new BeginRebuild(true));
       replay(found, changes(lost, 0), new Random(1));
       assertThat(found.ask(ADOPT_VERSION, stray(stray, early)).reason())
-          .as("begun before the older one was committed")
-          .contains("changed later");
+          .as("started before the existing version was committed")
+          .contains("modified later");
       assertThat(found.ask(ADOPT_VERSION, stray(stray, began)).reason()).isNull();
       assertThat(found.sql("SELECT count(*) FROM segment WHERE live")).isEqualTo(1);
       assertThat(
@@ -655,7 +653,6 @@ class CatalogRebuildIT {
     }
   }
 
-  /// What died with its version after it was re-laid has died for all that.
   @Test
   void aStrayDoesNotFollowTheDeathOfWhatWasRelaid() {
     try (var lost = new House();
@@ -672,12 +669,12 @@ class CatalogRebuildIT {
 
       found.ask(BEGIN_REBUILD, new BeginRebuild(true));
       replay(found, changes(lost, 0), new Random(1));
-      assertThat(found.ask(ADOPT_VERSION, stray(stray, began)).reason()).contains("changed later");
+      assertThat(found.ask(ADOPT_VERSION, stray(stray, began)).reason()).contains("modified later");
     }
   }
 
   @Test
-  @DisplayName("G1: a pack that its rows do not fill may hold what no change tells of")
+  @DisplayName("G1: a pack that is larger than its known shards may contain unjournaled writes")
   void packsThatRowsDoNotFillAreNamed() {
     try (var house = new House()) {
       house.bucket("bbb");
@@ -699,7 +696,7 @@ class CatalogRebuildIT {
   }
 
   @Test
-  @DisplayName("G1: that a write was refused is in the journal before anybody is told")
+  @DisplayName("G1: a rejected write is journaled before the caller gets the failure")
   void aRefusalIsAnsweredOnceTheJournalKnows() {
     try (var house = new House(HELD)) {
       house.ask(SET_GUARD, new SetGuard("free", null, null));
@@ -722,7 +719,7 @@ class CatalogRebuildIT {
   }
 
   @Test
-  @DisplayName("a catalog that was not compared with the origins answers and writes nothing")
+  @DisplayName("A catalog that has not been compared with the origins rejects requests")
   void aHeldCatalogIsNotUsed() {
     try (var held = new House(HELD)) {
       var failure = held.refusal(CREATE_UPLOAD, new CreateUpload("bbb", "k", House.info(0, "")));

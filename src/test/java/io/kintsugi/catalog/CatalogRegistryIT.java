@@ -64,7 +64,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// Definitions, drains and removals as the catalog keeps them (B1, C6).
+/// Tests origin definitions, drains, replacement and removal (B1, C6).
 class CatalogRegistryIT {
   private House house;
   private String session;
@@ -197,7 +197,7 @@ class CatalogRegistryIT {
   }
 
   @Test
-  @DisplayName("C6: a drain goes on where it stopped, and passes again over what had to wait")
+  @DisplayName("C6: a drain resumes from its cursor and revisits skipped segments")
   void aDrainGoesOnWhereItStopped() {
     for (int i = 0; i < 25; i++) {
       put("k" + i);
@@ -208,7 +208,7 @@ class CatalogRegistryIT {
     for (int i = 0; i < 5; i++) {
       opened.add(house.ask(OPEN_MOVES, page).opened());
       if (i == 1) {
-        // Somebody gave up the very first ones.
+        // Close the first three tasks without moving their shards.
         house.sql(
             "UPDATE heal_task SET state = 'done', outcome = 'gone', completed = now()"
                 + " WHERE task_id IN (SELECT task_id FROM heal_task ORDER BY write_id LIMIT 3)");
@@ -223,7 +223,7 @@ class CatalogRegistryIT {
   }
 
   @Test
-  @DisplayName("C6: what leaves relies neither on what leaves too, nor on what is damaged")
+  @DisplayName("C6: a drain does not rely on copies that are draining or damaged")
   void theOnlyGoodCopyThatStaysIsNeeded() {
     var segment = put("k");
     var copy = new ShardLocation(0, house.id(session), "o3", House.ORIGIN_INCARNATION, true);
@@ -233,9 +233,9 @@ class CatalogRegistryIT {
                 .formatted(copy.attemptId())
             + " FROM location WHERE shard_index = 0");
     house.ask(SAVE_DRAIN, new SaveDrain("o0", "running", null));
-    assertThat(left()).as("there is another").containsExactly(0L);
+    assertThat(left()).as("another copy exists").containsExactly(0L);
     house.sql("INSERT INTO origin_absence (origin_id, since) VALUES ('o3', now())");
-    assertThat(left()).as("which is away now").containsExactly(1L);
+    assertThat(left()).as("the other copy's origin is down").containsExactly(1L);
     house.sql("DELETE FROM origin_absence");
     house.ask(SAVE_DRAIN, new SaveDrain("o3", "running", null));
     assertThat(left()).containsExactly(1L, 1L);
@@ -271,24 +271,24 @@ class CatalogRegistryIT {
   }
 
   @Test
-  @DisplayName("C6: of a copy on every origin one is given up, but never below what must stay")
+  @DisplayName("C6: a drain trims a replica only if enough replicas remain")
   void aCopyTooManyIsGivenUp() {
     put("k");
     var all = everywhere().locations();
     house.ask(SAVE_DRAIN, new SaveDrain("o0", "running", null));
-    assertThat(opened(3)).as("nobody says how many are enough").isZero();
-    assertThat(drained(3)).as("two others have one").isZero();
-    assertThat(drained(2)).as("what is no copy still waits").isEqualTo(1);
+    assertThat(opened(3)).as("the minimum replica count is unknown").isZero();
+    assertThat(drained(3)).as("only two other replicas exist").isZero();
+    assertThat(drained(2)).as("the erasure-coded segment still waits").isEqualTo(1);
     var task =
         house.ask(CLAIM_HEALS, new ClaimHeals(session, 1, 60_000, false, null)).tasks().getFirst();
     assertThat(task.key()).isEqualTo("all");
     assertThat(task.strategy()).isEqualTo("Replicated");
-    assertThat(giveUp(task, all.get(0), all.get(1), 3)).as("one too few would stay").isEmpty();
+    assertThat(giveUp(task, all.get(0), all.get(1), 3)).as("too few replicas would remain").isEmpty();
     house.sql("INSERT INTO origin_absence (origin_id, since) VALUES ('o2', now())");
-    assertThat(giveUp(task, all.get(0), all.get(1), 2)).as("one of them is away").isEmpty();
+    assertThat(giveUp(task, all.get(0), all.get(1), 2)).as("one remaining replica is down").isEmpty();
     house.sql("DELETE FROM origin_absence");
     assertThat(giveUp(task, all.get(0), all.get(1), 2)).containsExactly(all.get(0).attemptId());
-    assertThat(giveUp(task, all.get(1), all.get(2), 2)).as("and no further one").isEmpty();
+    assertThat(giveUp(task, all.get(1), all.get(2), 2)).as("the minimum has been reached").isEmpty();
     var left = house.ask(LIST_DRAINS, new ListDrains(true)).drains().getFirst();
     assertThat(left.segmentsLeft()).as("the other object").isEqualTo(1);
     assertThat(left.movedSegments()).isEqualTo(1);
@@ -303,12 +303,12 @@ class CatalogRegistryIT {
             "");
     house.ask(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
     assertThat(house.sql("SELECT redundancy FROM heal_task WHERE task_id = " + task.taskId()))
-        .as("one sound copy is left")
+        .as("one intact replica remains")
         .isZero();
   }
 
   @Test
-  @DisplayName("C6: what is to be everywhere is not evened out")
+  @DisplayName("C6: fully replicated segments are not rebalanced")
   void aCopyOnEveryOriginIsNotEvenedOut() {
     everywhere();
     var request = new OpenMoves("rebalance", List.of("o0"), spots(4), 100);
@@ -323,14 +323,14 @@ class CatalogRegistryIT {
 
   @Test
   @DisplayName(
-      "C1: what was written before an origin came is found, once every copy can be written")
+      "C1: replicated data is extended to a new origin once all its origins are writable")
   void whatAnOriginHasNoCopyOfIsFound() {
     put("k");
     everywhere();
     var four = IntStream.range(0, 4).mapToObj(i -> new Spot("o" + i, "o" + i, true)).toList();
-    assertThat(relays(four.subList(0, 3))).as("all have one").isZero();
+    assertThat(relays(four.subList(0, 3))).as("every origin has a replica").isZero();
     assertThat(relays(List.of(four.get(0), four.get(1), four.get(3))))
-        .as("a copy would be lost on the way")
+        .as("a rewrite would lose a replica")
         .isZero();
     var beside = new Spot("o3", "o1", true);
     assertThat(relays(List.of(four.get(0), four.get(1), four.get(2), beside)))
@@ -340,7 +340,7 @@ class CatalogRegistryIT {
     assertThat(relays(List.of(four.get(0), four.get(1), four.get(2), full))).isZero();
     var small = new Spot("o3", "o3", true, 9_000L);
     assertThat(relays(List.of(four.get(0), four.get(1), four.get(2), small)))
-        .as("no room for a copy")
+        .as("insufficient capacity")
         .isZero();
     assertThat(relays(four)).isEqualTo(1);
     assertThat(relays(four)).isZero();
@@ -357,7 +357,7 @@ class CatalogRegistryIT {
   }
 
   @Test
-  @DisplayName("an origin that objects cannot do without is not replaced: others are missing, too")
+  @DisplayName("An origin cannot be replaced if objects would become unreadable")
   void theLastThatObjectsNeedIsNotReplaced() {
     put("k");
     house.sql("INSERT INTO origin_absence (origin_id, since) VALUES ('o1', now()), ('o2', now())");
@@ -369,7 +369,7 @@ class CatalogRegistryIT {
   }
 
   @Test
-  @DisplayName("T11: a shard that is known to be rotten is no reason to give up a sound one")
+  @DisplayName("T11: a corrupt shard does not count as redundancy for a replacement")
   void noOriginIsReplacedForTheSakeOfARottenShard() {
     var segment = put("k");
     var at = segment.locations().get(1);
@@ -381,7 +381,7 @@ class CatalogRegistryIT {
   }
 
   @Test
-  @DisplayName("T11: nor is one on an origin that was declared lost")
+  @DisplayName("T11: a shard on a lost origin does not count as redundancy for a replacement")
   void noOriginIsReplacedForTheSakeOfALostOne() {
     put("k");
     house.sql("INSERT INTO origin_absence (origin_id, since, declared) VALUES ('o1', now(), true)");
@@ -390,7 +390,7 @@ class CatalogRegistryIT {
   }
 
   @Test
-  @DisplayName("T11: what could be read if a lost origin were found keeps its last shards")
+  @DisplayName("T11: a replacement preserves data that is recoverable if a lost origin returns")
   void whatWasDeclaredLostMayYetBeFound() {
     put("k");
     house.sql("UPDATE location SET state = 'missed' WHERE origin_id = 'o0'");

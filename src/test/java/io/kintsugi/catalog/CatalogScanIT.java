@@ -66,7 +66,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// Scans, coverage, orphans, origins, policies and how safe a bucket is (A3, A7, A8, G5).
+/// Tests scans, coverage, orphan detection, origin rows, policies and the durability report (A3,
+/// A7, A8, G5).
 class CatalogScanIT {
   private House house = new House(new JsonObject().put("graceMillis", 3_600_000));
   private String session = "";
@@ -213,7 +214,7 @@ class CatalogScanIT {
     house.sql("UPDATE unreferenced SET first_seen = now() - interval '2 hours'");
     assertThat(house.ask(NOTE_UNREFERENCED, second).names()).containsExactly(young);
     assertThat(house.ask(NOTE_UNREFERENCED, elsewhere).names())
-        .as("its row names another origin")
+        .as("referenced only on another origin")
         .containsExactly(referenced);
   }
 
@@ -268,18 +269,18 @@ class CatalogScanIT {
     assertThat(damaged.survivesLosses()).isEqualTo(-1);
     assertThat(damaged.objectsBySpare()).isEqualTo(Map.of("1", 2L, "0", 2L, "-1", 1L));
 
-    // As if it had been replaced before that damage was known: now it would be refused.
+    // Replace the origin directly, because the catalog would reject it given the known damage.
     house.sql(
         "UPDATE origin SET state = 'new', incarnation = '00000000000000bb' WHERE origin_id = 'o0'");
     assertThat(standing("safe").objectsBySpare()).isEqualTo(Map.of("0", 3L, "-1", 2L));
     origin(0, "ready", "00000000000000bb", "00000000000000bb");
     assertThat(standing("safe").objectsBySpare())
-        .as("what lay on the origin that was replaced does not come back with the new one")
+        .as("shards of the old incarnation do not count")
         .isEqualTo(Map.of("0", 3L, "-1", 2L));
   }
 
   @Test
-  @DisplayName("G5: what one box holds goes with one loss")
+  @DisplayName("G5: one loss takes all shards in a failure domain")
   void theStandingCountsLossesOfFailureDomains() {
     readyOrigins(3);
     house.bucket("boxed");
@@ -289,9 +290,9 @@ class CatalogScanIT {
     house.domains.put("o9", "nas");
     assertThat(standing("boxed").objectsBySpare()).as("elsewhere").isEqualTo(Map.of("1", 1L));
     house.domains.put("o1", "nas");
-    assertThat(standing("boxed").objectsBySpare()).as("one there").isEqualTo(Map.of("1", 1L));
+    assertThat(standing("boxed").objectsBySpare()).as("one shard in the shared domain").isEqualTo(Map.of("1", 1L));
     house.domains.put("o2", "nas");
-    assertThat(standing("boxed").objectsBySpare()).as("two there").isEqualTo(Map.of("0", 1L));
+    assertThat(standing("boxed").objectsBySpare()).as("two shards in the shared domain").isEqualTo(Map.of("0", 1L));
     house.away.add("o0");
     assertThat(standing("boxed").objectsBySpare()).isEqualTo(Map.of("0", 1L));
     house.away.add("o1");
@@ -334,9 +335,9 @@ class CatalogScanIT {
         NOTE_VERIFIED, new NoteVerified(leaf, List.of("o2", "o1"), "deep", at.plusSeconds(5)));
     assertThat(standing("age").oldestVerified()).isEqualTo(at);
     house.ask(NOTE_VERIFIED, new NoteVerified(leaf, List.of("o0"), "deep", at.minusSeconds(3600)));
-    assertThat(standing("age").oldestVerified()).as("coverage never goes back").isEqualTo(at);
+    assertThat(standing("age").oldestVerified()).as("coverage never moves backwards").isEqualTo(at);
     house.sql("UPDATE coverage SET at = now() - interval '1 day'");
-    assertThat(standing("age").oldestVerified()).as("before it was written").isNull();
+    assertThat(standing("age").oldestVerified()).as("the scan predates the write").isNull();
   }
 
   @Test

@@ -13,10 +13,10 @@ import java.util.ArrayList;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// What costs no more, however much there is.
+/// Tests that the cost of frequent operations does not grow with the size of the catalog.
 class CatalogSizeIT {
   @Test
-  @DisplayName("A scan begins without a count of everything")
+  @DisplayName("A scan starts without counting all rows")
   void aScanBeginsWithoutACountOfEverything() throws SQLException {
     try (var house = new House()) {
       house.bucket("aaa");
@@ -32,7 +32,7 @@ class CatalogSizeIT {
   }
 
   @Test
-  @DisplayName("A5: What cannot be mended now holds up no other heal, however much it is")
+  @DisplayName("A5: tasks in backoff do not slow down other heals")
   void whatCannotBeMendedNowHoldsUpNoOtherHeal() throws SQLException {
     try (var house = new House()) {
       house.sql(
@@ -52,7 +52,7 @@ class CatalogSizeIT {
   }
 
   @Test
-  @DisplayName("While a long heal queue is counted, all else goes on")
+  @DisplayName("Counting the heal queue does not block other requests")
   void whileALongHealQueueIsCountedAllElseGoesOn() throws SQLException {
     try (var house = new House();
         var connection = house.connect();

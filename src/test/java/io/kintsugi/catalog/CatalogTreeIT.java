@@ -33,7 +33,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// Federated buckets and what is known of their files, as the catalog keeps them (B2).
+/// Tests the storage of federated buckets and their file metadata (B2).
 class CatalogTreeIT {
   private static final String ONE = "1".repeat(64);
   private static final String OTHER = "2".repeat(64);
@@ -67,7 +67,7 @@ class CatalogTreeIT {
   void aTreeIsKeptChangedAndForgotten() {
     var made = save(wish("priority"));
     assertThat(made.version()).isEqualTo(1);
-    assertThat(save(wish("priority"))).as("asked again").isEqualTo(made);
+    assertThat(save(wish("priority"))).as("retry").isEqualTo(made);
     assertFails(FailureCode.PRECONDITION_FAILED, CatalogTreeContract.SAVE_TREE, wish("newest", 7L));
     var changed = save(wish("newest", 1L));
     assertThat(changed.version()).isEqualTo(2);
@@ -100,7 +100,7 @@ class CatalogTreeIT {
   }
 
   @Test
-  @DisplayName("B2: other bytes under the same size and time are rot, under others a new file")
+  @DisplayName("B2: changed content is corruption only if size and modification time are unchanged")
   void rotIsTold() {
     var stamp = new FileStamp(5, AT, "t-1");
     var first = record(stamp, ONE);
@@ -110,7 +110,7 @@ class CatalogTreeIT {
     assertThat(again.sha256()).isEqualTo(ONE);
     assertThat(again.rotSha256()).isEqualTo(OTHER);
     assertThat(again.verified()).isEqualTo(first.verified());
-    assertThat(record(stamp, ONE).rotSha256()).as("put right").isNull();
+    assertThat(record(stamp, ONE).rotSha256()).as("repaired").isNull();
     var later = record(new FileStamp(5, AT.plusNanos(1), "t-3"), OTHER);
     assertThat(later.sha256()).isEqualTo(OTHER);
     assertThat(later.rotSha256()).isNull();
@@ -140,9 +140,9 @@ class CatalogTreeIT {
   }
 
   @Test
-  @DisplayName("A7: how far a verification is survives, and one node at a time goes on with it")
+  @DisplayName("A7: verification progress is stored, and only one node at a time can update it")
   void aVerificationIsKeptAndHeldByOne() {
-    var so = new SourceVerified("nas", "a", "k", false, 7, 70, 60, 1, 1, "does not answer");
+    var so = new SourceVerified("nas", "a", "k", false, 7, 70, 60, 1, 1, "unreachable");
     var open = new Verification("b-1", AT, null, List.of(so));
     house.ask(
         CatalogTreeVerificationContract.SAVE_VERIFICATION,
@@ -170,7 +170,7 @@ class CatalogTreeIT {
   }
 
   @Test
-  @DisplayName("B2: rotten files are listed until they are right, or another file is expected")
+  @DisplayName("B2: corrupt files are listed until they are repaired or replaced")
   void rottenFilesAreListed() {
     var stamp = new FileStamp(5, AT, "t-1");
     for (var path : List.of("a", "b", "c")) {
@@ -189,10 +189,10 @@ class CatalogTreeIT {
     assertThat(expected.stamp()).isEqualTo(later);
     assertThat(expected.verified()).isEqualTo(Instant.EPOCH);
     assertThat(rotten(null, null, 9)).isEmpty();
-    assertThat(save("c", later, OTHER).rotSha256()).as("not what was expected").isEqualTo(OTHER);
+    assertThat(save("c", later, OTHER).rotSha256()).as("differs from the expected checksum").isEqualTo(OTHER);
     house.ask(
         CatalogTreeVerificationContract.EXPECT_FILE, new SaveFileRecord("nas", "c", later, OTHER));
-    assertThat(rotten(null, null, 9)).as("what was read counts more").containsExactly("c");
+    assertThat(rotten(null, null, 9)).as("an expected checksum does not override a read").containsExactly("c");
   }
 
   private CatalogTreeContract.FileRecord save(String path, FileStamp stamp, String sha256) {

@@ -52,7 +52,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// Multipart uploads from their beginning to the object they become (F6).
+/// Tests multipart uploads from creation to completion (F6).
 class CatalogUploadIT {
   private static final long MIB_5 = 5L << 20;
   private static final String MD5_A = "0cc175b9c0f1b6a831c399e269772661";
@@ -75,7 +75,7 @@ class CatalogUploadIT {
     return house.ask(CREATE_UPLOAD, new CreateUpload(bucket, key, House.info(0, "")));
   }
 
-  /// A part of two segments.
+  /// Returns a commit request for a part with two segments.
   private static CommitPart part(Upload upload, int number, long sizeBytes, String etag) {
     var layout = new ErasureLayout(2, 1);
     long half = sizeBytes / 2;
@@ -146,7 +146,7 @@ class CatalogUploadIT {
   }
 
   @Test
-  @DisplayName("Who reads a piece of a long object is told of no more than holds it")
+  @DisplayName("A range lookup returns only the segments that overlap the range")
   void whoReadsAPieceIsToldOfNoMoreThanHoldsIt() {
     house.bucket("pieces");
     var upload = upload("pieces", "k");
@@ -245,7 +245,6 @@ class CatalogUploadIT {
         .isZero();
   }
 
-  /// Commits parts one after another until there are enough.
   private static Future<Void> stream(Upload upload, int number, AtomicInteger parts, int enough) {
     return parts.incrementAndGet() > enough
         ? Future.succeededFuture()
@@ -256,7 +255,7 @@ class CatalogUploadIT {
   }
 
   @Test
-  @DisplayName("F6: parts that come without a pause do not keep objects from being stored")
+  @DisplayName("F6: continuous part uploads do not block object commits")
   void partsWithoutAPauseDoNotStarveARenewal() {
     house.bucket("stream");
     var upload = upload("stream", "k");
@@ -272,7 +271,7 @@ class CatalogUploadIT {
   }
 
   @Test
-  @DisplayName("F6: an upload is completed as fast where many others were")
+  @DisplayName("F6: the cost of completing an upload is independent of other uploads")
   void completingReadsNothingOfOtherUploads() throws SQLException {
     house.sql(
         "INSERT INTO segment (write_id, owner_id, leaf, ordinal, at_offset, size_bytes, k, m,"
@@ -329,7 +328,7 @@ class CatalogUploadIT {
   }
 
   @Test
-  @DisplayName("F6: a bucket without objects goes with the uploads that nobody completed")
+  @DisplayName("F6: deleting an empty bucket aborts its open uploads")
   void aBucketTakesItsOpenUploadsAlong() {
     house.bucket("left");
     var upload = upload("left", "k");
@@ -347,7 +346,7 @@ class CatalogUploadIT {
     house.ask(DELETE_BUCKET, new DeleteBucket("left"));
     assertThat(house.refusal(COMMIT_PART, part(upload, 2, 10, MD5_B)).detail("what"))
         .isEqualTo("upload");
-    // Its bytes wait for their grace like all others.
+    // The part's segments await garbage collection.
     assertThat(
             house.sql(
                 "SELECT count(*) FROM segment WHERE NOT live AND died IS NOT NULL AND owner_id = '"

@@ -42,7 +42,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/// Bucket versioning, asked of a catalog on a real database (F6).
+/// Tests bucket versioning (F6).
 class CatalogVersionsIT {
   private static House house;
   private static String session;
@@ -126,7 +126,7 @@ class CatalogVersionsIT {
   void whatWasThereBeforeIsTheNullVersionAndOutlivesVersioning() {
     house.bucket("grown");
     var old = house.put(session, "grown", "k");
-    assertThat(old.publicId()).as("nobody has heard of versions yet").isNull();
+    assertThat(old.publicId()).as("the bucket is unversioned").isNull();
     set("grown", "Enabled");
     var second = house.put(session, "grown", "k");
     assertThat(house.ask(HEAD_OBJECT, new HeadObject("grown", "k", "null")).versionId())
@@ -138,7 +138,7 @@ class CatalogVersionsIT {
     var third = house.put(session, "grown", "k");
     assertThat(third.publicId()).isEqualTo("null");
     assertThat(refusal("grown", "k", old.versionId()).detail("what"))
-        .as("the null version is one")
+        .as("a key has only one null version")
         .isEqualTo("version");
     assertThat(current("grown", "k")).isEqualTo(third.versionId());
     house.ask(FIND_OBJECT, new FindObject("grown", "k", second.versionId()));
@@ -150,7 +150,7 @@ class CatalogVersionsIT {
         .containsExactly("null", second.versionId());
     var fourth = house.put(session, "grown", "k");
     assertThat(versions("grown"))
-        .as("a null marker gives way like any null version")
+        .as("a null delete marker is overwritten like any null version")
         .extracting(ListedVersion::publicId)
         .containsExactly(fourth.publicId(), second.versionId());
   }
@@ -263,8 +263,6 @@ class CatalogVersionsIT {
         .anyMatch(row -> version.versionId().equals(row.versionId()));
   }
 
-  /// Whoever comes between another's look and its change must be noticed: afterwards each key's
-  /// newest version is its current one, whatever the order was.
   @Test
   void writersAndDeletersOfOneKeyNeverLeaveAnotherThanTheNewestCurrent() {
     bucket("race", "Enabled");

@@ -40,8 +40,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/// Buckets, sessions and commits, asked of a catalog on a real database (A7: nothing lives in
-/// memory alone).
+/// Tests buckets, sessions and commits against PostgreSQL (A7).
 class CatalogVerticleIT {
   private static final WritePrecondition ABSENT = new WritePrecondition(null, "*");
   private static House house;
@@ -67,7 +66,7 @@ class CatalogVerticleIT {
     var change = new ChangeBucket("plain", new ErasureLayout(1, 0), "critical", null, "refuse", 1L);
     var changed = house.ask(CHANGE_BUCKET, change);
     assertThat(changed.layout()).isEqualTo(new ErasureLayout(1, 0));
-    assertThat(changed.warning()).isEqualTo("1+0 survives no loss");
+    assertThat(changed.warning()).isEqualTo("Layout 1+0 has no redundancy");
     assertThat(changed.onShortage()).isEqualTo("refuse");
     assertThat(changed.version()).isEqualTo(2);
     assertThat(house.refusal(CHANGE_BUCKET, change).code())

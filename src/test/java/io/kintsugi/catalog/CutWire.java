@@ -13,27 +13,25 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/// A wire to PostgreSQL that can be cut exactly once, around one COMMIT.
+/// A TCP proxy to PostgreSQL that breaks the connection around one COMMIT.
 final class CutWire implements AutoCloseable {
-  /// Where the wire is cut.
   enum Place {
-    /// The server never sees the COMMIT.
+    /// The server never receives the COMMIT.
     BEFORE_COMMIT,
-    /// The server commits, and its answer never arrives.
+    /// The server commits, and the connection closes before the response arrives.
     BEFORE_ANSWER,
-    /// As before, and the client is told that the connection was reset, as by a server that died.
+    /// The server commits, and the connection is reset.
     RESET,
-    /// As before, and the client is told nothing, as by a machine that lost its power.
+    /// The server commits, and the connection hangs, as after a power failure.
     SILENT
   }
 
-  /// @param meanwhile what happens in the world before the client sees that the wire is cut
   private record Plan(Place place, Runnable meanwhile) {}
 
-  /// As a simple query travels: its type, its length, its text.
+  /// The wire format of a simple query: type, length and text.
   private static final String COMMIT = "Q\0\0\0\u000bCOMMIT\0";
 
-  /// The answer: command complete.
+  /// The CommandComplete response.
   private static final String COMMITTED = "C\0\0\0\u000bCOMMIT\0";
 
   private final Vertx vertx = Vertx.vertx();
@@ -61,13 +59,13 @@ final class CutWire implements AutoCloseable {
     return server.actualPort();
   }
 
-  /// Cuts the wire at the next COMMIT. What happens meanwhile runs on a thread of its own.
+  /// Schedules a fault. `beforeDisconnect` runs on a worker thread before the client notices it.
   void cut(Place place, Runnable meanwhile) {
     commits.set(0);
     plan.set(new Plan(place, meanwhile));
   }
 
-  /// COMMITs seen since the wire was told to be cut.
+  /// Returns the number of COMMITs since the fault was scheduled.
   int commits() {
     return commits.get();
   }

@@ -48,14 +48,13 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 
-/// A catalog of its own on a database without rows, and one who asks it over the bus as its
-/// neighbours would.
+/// Deploys a catalog on an empty database and provides blocking RPC and SQL helpers.
 public final class House implements AutoCloseable {
   public static final String ORIGIN_INCARNATION = "00000000000000aa";
   private static final int RESPONSE_SECONDS = 5;
   private static final int TIMEOUT_SECONDS = 120;
 
-  /// Nobody renews the sessions of tests.
+  /// Tests do not renew their sessions.
   private static final long LEASE_MILLIS = 3_600_000;
 
   public final Vertx vertx = Vertx.vertx();
@@ -63,7 +62,7 @@ public final class House implements AutoCloseable {
   public final MessageBus bus;
   final Set<String> away = ConcurrentHashMap.newKeySet();
 
-  /// Failure domains of origins that share one.
+  /// Failure domains by origin id. By default each origin has its own.
   final Map<String, String> domains = new ConcurrentHashMap<>();
 
   private final AtomicLong counter = new AtomicLong(1);
@@ -90,7 +89,6 @@ public final class House implements AutoCloseable {
     bus.handle(OriginContract.LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(origins())));
   }
 
-  /// Origins o0 to o15; those that are away do not answer.
   private List<OriginState> origins() {
     return IntStream.range(0, 16).mapToObj(i -> origin("o" + i)).toList();
   }
@@ -119,7 +117,6 @@ public final class House implements AutoCloseable {
         List.of());
   }
 
-  /// Another catalog, on the same database.
   static House second(House first) {
     return second(first, new JsonObject());
   }
@@ -128,8 +125,7 @@ public final class House implements AutoCloseable {
     return new House(first.address, config);
   }
 
-  /// Another catalog on the same database, which it reaches through that port, and takes for gone
-  /// after such a silence.
+  /// Starts another catalog that reaches the same database through a local proxy port.
   static House through(House first, int port, long silenceMillis) {
     var a = first.address;
     var detour = new PgConnectionConfig("127.0.0.1", port, a.database(), a.user(), a.password());
@@ -159,7 +155,7 @@ public final class House implements AutoCloseable {
       RpcMethod<Q, A> call, Q request) {
     try {
       var response = bus.request(call, request).toCompletionStage().toCompletableFuture();
-      throw new AssertionError("answered " + response.get(TIMEOUT_SECONDS, TimeUnit.SECONDS));
+      throw new AssertionError("Expected a failure but got " + response.get(TIMEOUT_SECONDS, TimeUnit.SECONDS));
     } catch (ExecutionException e) {
       return KintsugiException.from(e);
     } catch (InterruptedException | TimeoutException e) {
@@ -180,7 +176,7 @@ public final class House implements AutoCloseable {
     }
   }
 
-  /// How safe everything is now: where counting took long, an earlier count is told for a while.
+  /// Returns a durability report computed after this call, waiting for a cached one to expire.
   Standing standing() {
     var now = Instant.now();
     return Awaitility.await()
@@ -191,7 +187,7 @@ public final class House implements AutoCloseable {
             standing -> !standing.at().isBefore(now));
   }
 
-  /// Waits until so many of this database's transactions wait for a lock.
+  /// Waits until exactly `count` transactions are blocked on locks.
   public void awaitWaiting(int count) {
     var waiting =
         "SELECT count(*) FROM pg_stat_activity"
@@ -208,12 +204,11 @@ public final class House implements AutoCloseable {
     return ask(CatalogContract.OPEN_SESSION, new OpenSession("test")).sessionId();
   }
 
-  /// The next id of a session.
   public String id(String session) {
     return new WriteId(Long.parseUnsignedLong(session, 16), counter.getAndIncrement()).toString();
   }
 
-  /// A segment on origins o0, o1, ..., all landed.
+  /// Returns a segment with durable shards on o0, o1 and so on.
   public Segment segment(
       String session, int ordinal, long offset, long sizeBytes, ErasureLayout layout) {
     var locations = new ArrayList<ShardLocation>();
@@ -279,7 +274,8 @@ public final class House implements AutoCloseable {
         CatalogContract.COMMIT_OBJECT, commitment(session, bucket, key, WritePrecondition.NONE));
   }
 
-  /// Looks into, or changes, the database behind the catalog's back.
+  /// Runs SQL directly. Returns the update count, the first value of the result, or -1 if it is
+  /// empty.
   public long sql(String statement) {
     try {
       var connection = idle();
@@ -297,7 +293,6 @@ public final class House implements AutoCloseable {
     }
   }
 
-  /// One that nobody uses now and that still answers, or a new one.
   private Connection idle() throws SQLException {
     for (var kept = idle.poll(); kept != null; kept = idle.poll()) {
       if (kept.isValid(RESPONSE_SECONDS)) {
@@ -308,7 +303,7 @@ public final class House implements AutoCloseable {
     return connect();
   }
 
-  /// A statement that needs another database to stand on.
+  /// Runs a statement in the `postgres` maintenance database.
   void admin(String statement) {
     var elsewhere = address.withDatabase("postgres");
     try (var connection =

@@ -26,8 +26,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/// An older state of the database that takes the place of the one in use, as when a backup is
-/// restored, or another server takes over, beneath a running node (G1).
+/// Tests that a running node detects a database that was restored to an older state (G1).
 @Timeout(60)
 class OlderDatabaseIT {
   private static final String BUCKET = "older";
@@ -65,7 +64,7 @@ class OlderDatabaseIT {
     var commitment = house.commitment(session, BUCKET, "lost", WritePrecondition.NONE);
     var refusal = house.refusal(COMMIT_OBJECT, commitment);
     assertThat(refusal.code()).isEqualTo(FailureCode.UNAVAILABLE);
-    assertThat(refusal.text()).contains("not in use");
+    assertThat(refusal.text()).contains("is fenced");
     assertThat(seq()).isEqualTo(older);
     assertThat(house.refusal(FIND_OBJECT, new FindObject(BUCKET, "early", null)).code())
         .isEqualTo(FailureCode.UNAVAILABLE);
@@ -77,12 +76,12 @@ class OlderDatabaseIT {
             + " WHERE datname = current_database() AND pid <> pg_backend_pid()");
   }
 
-  /// What was acknowledged counts at once, also before the journal has asked for it.
+  /// Acknowledged commits count even before the journal has read them.
   @Test
   void isNotWrittenThroughNewConnections() {
     loseConnections();
     assertNotUsed();
-    // Whoever compared it with the origins decides.
+    // The journal can unfence the catalog after comparing it with the origins.
     house.ask(SET_GUARD, FREE);
     assertThat(house.put(session, BUCKET, "later").seq()).isEqualTo(older + 1);
   }
@@ -96,7 +95,7 @@ class OlderDatabaseIT {
 
   @Test
   void isLookedAtAndFilledWhileItIsNotInUse() {
-    house.ask(SET_GUARD, new SetGuard("behind", "somebody restored a backup", null));
+    house.ask(SET_GUARD, new SetGuard("behind", "a backup was restored", null));
     loseConnections();
     assertThat(house.ask(READ_CHANGES, new ReadChanges(known, 10, 10_000)).changes()).isEmpty();
     house.ask(BEGIN_REBUILD, new BeginRebuild(true));

@@ -4,9 +4,9 @@ import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.sql.SQLException;
 
-/// What PostgreSQL does for a statement, planned as one that is kept for any parameters.
+/// Measures how many rows PostgreSQL reads for a statement, using EXPLAIN ANALYZE.
 public record Plans(House house) {
-  /// The parameters that report so many damages as were put into the queue last.
+  /// Returns SQL parameters that report damage for the most recent heal tasks.
   public String newest(int count) throws SQLException {
     var sql =
         "SELECT format('%L, %L, %L, %L, %L, %L, %L', array_agg(write_id), array_agg(shard_index),"
@@ -24,12 +24,13 @@ public record Plans(House house) {
     }
   }
 
-  /// Runs it, takes it back, and tells how many rows all of its nodes came by.
+  /// Runs the statement with a generic plan, rolls it back and returns the rows read by all plan
+  /// nodes.
   public long rowsTouched(String sql, String types, String parameters) throws SQLException {
     return rowsTouched(sql, types, parameters, "SET LOCAL plan_cache_mode = force_generic_plan");
   }
 
-  /// The same in a transaction that finds rows by index, in the order of it.
+  /// Measures the statement with bitmap scans disabled.
   long rowsTouchedInOrder(String sql, String types, String parameters) throws SQLException {
     return rowsTouched(
         sql,
@@ -44,14 +45,14 @@ public record Plans(House house) {
         var statement = connection.createStatement()) {
       connection.setAutoCommit(false);
       statement.execute(settings);
-      // As all transactions of the catalog run.
+      // The planner settings of all catalog transactions.
       statement.execute("SET LOCAL enable_seqscan = off");
       statement.execute("SET LOCAL enable_hashjoin = off");
       statement.execute("SET LOCAL enable_mergejoin = off");
-      statement.execute("PREPARE asked(" + types + ") AS " + sql);
+      statement.execute("PREPARE probe(" + types + ") AS " + sql);
       try (var rows =
           statement.executeQuery(
-              "EXPLAIN (ANALYZE, FORMAT JSON) EXECUTE asked(" + parameters + ")")) {
+              "EXPLAIN (ANALYZE, FORMAT JSON) EXECUTE probe(" + parameters + ")")) {
         rows.next();
         var plan = new JsonArray(rows.getString(1)).getJsonObject(0).getJsonObject("Plan");
         return touched(plan);

@@ -26,13 +26,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/// While another server takes over, the address of the database leads to one that only follows: it
-/// takes no changes, and may be behind.
+/// Tests a failover during which the database address leads to a read-only, lagging standby.
 @Timeout(120)
 class StandbyIT {
   private static final String BUCKET = "standby";
 
-  /// The address that stays while servers change behind it.
+  /// A fixed address whose target server can be changed.
   private static final class Door implements AutoCloseable {
     private final Vertx vertx = Vertx.vertx();
     private final Set<NetSocket> open = ConcurrentHashMap.newKeySet();
@@ -64,7 +63,6 @@ class StandbyIT {
               .actualPort();
     }
 
-    /// A server that goes closes what it had open; one that is passed by closes nothing.
     void lead(PgConnectionConfig next, boolean cut) {
       to = next;
       if (cut) {
@@ -103,7 +101,7 @@ class StandbyIT {
         var late = house.commitment(session, BUCKET, "late", WritePrecondition.NONE);
         assertThat(house.refusal(COMMIT_OBJECT, late).code()).isEqualTo(FailureCode.UNAVAILABLE);
         var early = new FindObject(BUCKET, "early", null);
-        assertThat(house.refusal(FIND_OBJECT, early).text()).doesNotContain("not in use");
+        assertThat(house.refusal(FIND_OBJECT, early).text()).doesNotContain("is fenced");
 
         door.lead(primary.address(), false);
         assertThat(house.ask(COMMIT_OBJECT, late).versionId()).isEqualTo(late.versionId());

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/// What healing an object did, put together from its segments (A5, A6).
+/// Tests merging segment heal results into an object's result (A5, A6).
 class StrategyMergeTest {
   private static HealResult result(boolean success, int shards, String strategy) {
     var word = strategy.equals("-") ? null : strategy;

@@ -20,12 +20,12 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/// A COMMIT whose answer never came: what is not known is neither taken for done nor done twice.
+/// Tests that a COMMIT with a lost response is neither assumed to have succeeded nor applied twice.
 @Timeout(60)
 class UnknownOutcomeIT {
   private static final String BUCKET = "unknown";
 
-  /// Longer than any disk makes a database wait.
+  /// Long enough that a slow disk cannot trigger it.
   private static final long TIMEOUT_MILLIS = 60_000;
 
   private static House house;

@@ -16,17 +16,17 @@ import java.util.Random;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// A bucket with versions as a list per key, the newest first, beside the real one: what is done to
-/// one is done to both.
+/// An in-memory model of a versioned bucket, newest version first. Applies each operation to both
+/// itself and the catalog.
 public final class VersionModel {
   private static final Comparator<String> BY_BYTES =
       (a, b) ->
           Arrays.compareUnsigned(
               a.getBytes(StandardCharsets.UTF_8), b.getBytes(StandardCharsets.UTF_8));
 
-  /// Rows that contradict one another, over the whole catalog: a key whose current version is not
-  /// its newest, versions that are neither, markers or null versions told in two ways, segments
-  /// that are alive without their version or dead with it.
+  /// Counts violations of the invariants between `object`, `version` and `segment`: each live
+  /// version is either current or noncurrent, the current one is the newest, their flags agree, and
+  /// segments are live exactly if their version is.
   private static final String STRAY =
       """
       SELECT (SELECT count(*) FROM version v LEFT JOIN object o USING (version_id)
@@ -41,7 +41,6 @@ public final class VersionModel {
                WHERE s.live <> (v.died_at IS NULL))
       """;
 
-  /// A version or marker.
   public record Kept(String id, boolean marker, boolean isNull) {
     public String publicId() {
       return isNull ? "null" : id;
@@ -84,7 +83,7 @@ public final class VersionModel {
     versions.addFirst(kept);
   }
 
-  /// Some keys, some by a version that is or once was there, in one question.
+  /// Deletes random keys or versions in one request.
   public void deleteSome(List<String> names) {
     var wishes = new ArrayList<DeleteKey>();
     for (int i = 0; i <= random.nextInt(3); i++) {

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// F8: the command line explains itself, and ends with the code that is meant.
+/// Tests the CLI's help, error messages and exit codes (F8).
 class KintsugiCliTest {
   private record Ended(int code, String out, String err) {}
 
@@ -73,7 +73,7 @@ class KintsugiCliTest {
   }
 
   @Test
-  @DisplayName("B9: credentials do not stand among the words of a command")
+  @DisplayName("B9: credentials are rejected as command-line arguments")
   void credentialsComeFromFiles() {
     var ended = run("origins", "add", "nas", "smb", "host=nas", "credentials.password=x");
     assertThat(ended.code()).isEqualTo(2);
@@ -82,13 +82,13 @@ class KintsugiCliTest {
 
   @Test
   void whereNoNodeAnswersItSaysSo() throws Exception {
-    // Bound, so that nobody else gets the port, but nobody listens.
+    // Reserve the port without listening on it.
     try (var silent = new Socket()) {
       silent.bind(new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 0));
       int port = silent.getLocalPort();
       var ended = run("status", "--url", "http://127.0.0.1:" + port);
       assertThat(ended.code()).isEqualTo(1);
-      assertThat(ended.err()).contains("no node answers at http://127.0.0.1:" + port);
+      assertThat(ended.err()).contains("cannot connect to http://127.0.0.1:" + port);
     }
   }
 
@@ -96,7 +96,7 @@ class KintsugiCliTest {
   void aMountNeedsAnEmptyDirectoryAndANode(@TempDir Path directory) throws Exception {
     var missing = run("mount", "b", directory.resolve("none").toString());
     assertThat(missing.code()).isEqualTo(2);
-    assertThat(missing.err()).contains("there is no directory", "make it first");
+    assertThat(missing.err()).contains("does not exist", "create it first");
     Files.createFile(directory.resolve("file"));
     assertThat(run("mount", "b", directory.resolve("file").toString()).err())
         .contains("is not a directory");
@@ -104,11 +104,11 @@ class KintsugiCliTest {
     var empty = Files.createDirectory(directory.resolve("empty")).toString();
     var silent = run("mount", "b", empty, "--url", "http://127.0.0.1:1");
     assertThat(silent.code()).isEqualTo(1);
-    assertThat(silent.err()).contains("no node answers at http://127.0.0.1:1");
+    assertThat(silent.err()).contains("cannot connect to http://127.0.0.1:1");
     assertThat(run("unmount", empty).err()).contains("no bucket is mounted at " + empty);
   }
 
-  /// What `words` say of a node that answers every question so.
+  /// Runs a command against a stub server that returns `data` for every request.
   private static Ended against(String data, String... words) throws Exception {
     return answered(200, "{\"success\":true,\"data\":" + data + "}", words);
   }
@@ -179,7 +179,7 @@ class KintsugiCliTest {
   }
 
   @Test
-  @DisplayName("F8: what was watched and did not come to its end has failed")
+  @DisplayName("F8: --watch fails if the operation does not complete")
   void whatWasWatchedInVainHasFailed() throws Exception {
     var drain = "{\"id\":\"old\",\"state\":\"%s\",\"segments_left\":%d,\"moved\":1}";
     assertThat(against(drain.formatted("paused", 7), "origins", "drain", "old", "--watch").code())
@@ -200,13 +200,13 @@ class KintsugiCliTest {
   }
 
   @Test
-  @DisplayName("B7: a listing from memory says so")
+  @DisplayName("B7: a cached listing is labeled")
   void aListingFromMemorySaysSo() throws Exception {
     var files = "{\"files\":[],\"as_of\":\"2026-05-01T00:00:00Z\"}";
     assertThat(against(files, "trees", "files", "photos").out())
-        .contains("as it was last seen, since 2026-05-01T00:00:00Z");
+        .contains("cached listing as of 2026-05-01T00:00:00Z");
     var now = files.replace("\"2026-05-01T00:00:00Z\"", "null");
-    assertThat(against(now, "trees", "files", "photos").out()).doesNotContain("last seen");
+    assertThat(against(now, "trees", "files", "photos").out()).doesNotContain("cached listing");
   }
 
   @Test
@@ -220,7 +220,7 @@ class KintsugiCliTest {
   }
 
   @Test
-  @DisplayName("names of files steer no terminal, and a long one moves no other row")
+  @DisplayName("tables replace control characters and let long cells overflow")
   void tablesArePlain() {
     var out = new ByteArrayOutputStream();
     var wide = "x".repeat(300);

@@ -9,7 +9,7 @@ import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// In which order origins are tried (B3, B5).
+/// Tests the order in which origins are tried (B3, B5).
 class OriginRouterTest {
   private final List<OriginState> origins = new ArrayList<>();
 
@@ -88,7 +88,7 @@ class OriginRouterTest {
   }
 
   @Test
-  @DisplayName("B5: healthy, then degraded and unknown alike, then the least bad")
+  @DisplayName("B5: healthy origins come first, then degraded and unknown, then unhealthy")
   void fallback() {
     origin("ill", "unhealthy", 1, 1, 1);
     origin("unknown", "unknown", 2, 1, 0);

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// What commands beside a node find of its settings (B11, B12).
+/// Tests how CLI commands load the node's settings (B11, B12).
 class ClientConfigTest {
   @TempDir private Path directory;
 
@@ -32,7 +32,7 @@ class ClientConfigTest {
   }
 
   @Test
-  @DisplayName("B11: mount_point, cache_dir and the keys of the file count; the environment more")
+  @DisplayName("B11: settings are read from the file and overridden by the environment")
   void theFileAndTheEnvironment() throws IOException {
     var secret = Files.writeString(directory.resolve("secret"), "from-file\n");
     var env =

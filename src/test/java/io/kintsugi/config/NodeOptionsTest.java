@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
-/// File < environment < flags, and what a node is told when nobody says anything.
+/// Tests defaults, validation and the precedence of flags, environment and file.
 class NodeOptionsTest {
   @TempDir private Path directory;
 
@@ -43,14 +43,14 @@ class NodeOptionsTest {
   }
 
   @Test
-  @DisplayName("B11: metadata_cache_mb says how much may be remembered of federated buckets")
+  @DisplayName("B11: metadata_cache_mb sets the size of the federated metadata cache")
   void metadataHaveTheirRoom() throws IOException {
     assertThat(resolve(env("[cache]\nmetadata_cache_mb = 7\n")).metadataBytes())
         .isEqualTo(7_000_000);
     refused(env("[cache]\nmetadata_cache_mb = -1\n"), List.of(), "metadata_cache_mb");
   }
 
-  /// As a compose file sets what nobody said.
+  /// Docker Compose passes unset variables as empty strings.
   @Test
   void anEmptyVariableSaysNothing() {
     var config =
@@ -204,11 +204,11 @@ class NodeOptionsTest {
                 .domain("house")
                 .reserveBytes(1_000_000L)
                 .done());
-    refused(env(toml), List.of("--origins", "2"), "exclude each other");
+    refused(env(toml), List.of("--origins", "2"), "mutually exclusive");
   }
 
   @Test
-  @DisplayName("B11: origins of the file may be for plain files; shards have others")
+  @DisplayName("B11: file origins are configured separately from shard origins")
   void originsForPlainFiles() throws IOException {
     var files =
         """
@@ -229,14 +229,14 @@ class NodeOptionsTest {
     var both = files + "[[origins]]\nid = \"attic\"\nrole = \"shards\"\npath = \"/mnt/attic\"\n";
     assertThat(resolve(env(both)).originsForShards())
         .containsExactly(OriginDefinition.of("attic", "local", Map.of("path", "/mnt/attic")));
-    refused(env(both), List.of("--origins", "2"), "exclude each other");
+    refused(env(both), List.of("--origins", "2"), "mutually exclusive");
     refused(env(files.replace("files", "tapes")), List.of(), "nas", "shards or files", "'tapes'");
   }
 
   @Test
   void portsMustBePortsAndDiffer() {
-    refused(Map.of(), List.of("--http-port", "65536"), "http port", "65536");
-    refused(Map.of(), List.of("--s3-port", "-1"), "s3 port", "-1");
+    refused(Map.of(), List.of("--http-port", "65536"), "HTTP port", "65536");
+    refused(Map.of(), List.of("--s3-port", "-1"), "S3 port", "-1");
     refused(Map.of(), List.of("--s3-port", "abc"), "--s3-port", "KINTSUGI_S3_PORT", "abc");
     refused(Map.of("KINTSUGI_HTTP_PORT", "9001"), List.of(), "both 9001");
     assertThat(resolve(Map.of(), "--http-port", "0", "--s3-port", "0").s3Port()).isZero();

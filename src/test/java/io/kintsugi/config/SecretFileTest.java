@@ -8,7 +8,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Files that hold secrets.
+/// Tests the permissions of secret files.
 class SecretFileTest {
   @Test
   void whatWasCopiedBackFromABackupMayBeOpenToOthers(@TempDir Path directory) throws Exception {

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// `kintsugi.toml`: all of it, and where it is wrong.
+/// Tests parsing of `kintsugi.toml` and its error messages.
 class TomlConfigTest {
   @TempDir private Path directory;
 
@@ -119,7 +119,7 @@ class TomlConfigTest {
   }
 
   @Test
-  @DisplayName("Every field of a backend and of the pool has its key")
+  @DisplayName("All origin and pool settings can be configured")
   void backendsAndThePool() throws IOException {
     var file =
         read(
@@ -175,14 +175,14 @@ class TomlConfigTest {
     refused("[[origins]]\nid = \"a\"\ncolour = \"red\"\n", "line 3", "colour");
     for (var wrong :
         Map.of(
-                "id = \"a\"\norigin_type = \"tape\"", "'tape' is not known",
+                "id = \"a\"\norigin_type = \"tape\"", "unknown kind 'tape'",
                 "id = \"a\"\npath = \"/x\"\nbucket = \"b\"", "no setting of kind local",
                 "id = \"a\"\nkind = \"s3\"\nbucket = \"b\"\nsecret_key = \"s\"",
                     "secret_key is a credential",
                 "id = \"a\"\nkind = \"sftp\"\nuser = \"u\"\npath = \"/\"", "host is missing",
                 "id = \"a\"\npath = \"/x\"\ncapacity = -1", "capacity must not be negative",
                 "id = \"a\"\npath = \"/x\"\npriority = -1", "priority must not be negative",
-                "path = \"/x\"", "one has no id")
+                "path = \"/x\"", "an entry has no id")
             .entrySet()) {
       var tables = Objects.requireNonNull(read("[[origins]]\n" + wrong.getKey()).origins());
       assertThatThrownBy(() -> OriginConfigParser.origins(tables))
@@ -196,7 +196,7 @@ class TomlConfigTest {
     for (var wrong :
         Map.of(
                 "unhealthy_threshold = 0", "unhealthy_threshold must be positive",
-                "per_origin_thresholds = {tape = 3}", "'tape' is not known",
+                "per_origin_thresholds = {tape = 3}", "unknown kind 'tape'",
                 "per_origin_thresholds = {s3 = -1}", "s3 must be positive")
             .entrySet()) {
       var file = read("[health]\n" + wrong.getKey());
@@ -238,7 +238,7 @@ class TomlConfigTest {
     refused(
         "\n[server]\nhttp_port = \"many\"\n",
         "line 3",
-        "http_port must be a whole number, not 'many'");
+        "http_port must be an integer, not 'many'");
     refused("[server]\nhosts = 7\n", "line 2", "hosts must be a list");
     refused("server = 7\n", "line 1", "server must be a table");
     refused(

@@ -12,7 +12,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// `verticles.json`: what is placed, and what stops the start (F1).
+/// Tests parsing and validation of `verticles.json` (F1).
 class VerticleDeploymentConfigTest {
   private static final String SCAN = "io.kintsugi.scan.ScanVerticle";
 
@@ -80,7 +80,7 @@ class VerticleDeploymentConfigTest {
   @Test
   void aClassMustBeNamedExistAndBeAVerticle() {
     refused("{\"verticles\":{\"scan\":{}}}", "scan", "'class' is missing");
-    refused("{\"verticles\":{\"scan\":{\"class\":\"io.kintsugi.Nope\"}}}", "no class", "Nope");
+    refused("{\"verticles\":{\"scan\":{\"class\":\"io.kintsugi.Nope\"}}}", "class not found", "Nope");
     refused("{\"verticles\":{\"scan\":{\"class\":\"java.lang.String\"}}}", "not a verticle");
   }
 
@@ -92,7 +92,6 @@ class VerticleDeploymentConfigTest {
     refused(scan(",\"instances\":\"many\""), "cannot be read");
   }
 
-  /// Two catalogs would be asked in turn, and one of them would never be told that it is in use.
   @Test
   void whatKeepsWhatItKnowsIsDeployedOnce() {
     refused(scan(",\"instances\":2"), "scan", "one instance");

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// What every message of the protocol must be (F1): immutable, and the same after a wire.
+/// Checks that every bus message is immutable, survives serialization and is documented (F1).
 class ContractTest {
   private static final List<Class<?>> TYPES =
       new ClassFileImporter()
@@ -178,7 +178,7 @@ class ContractTest {
       case "Instant" -> Instant.ofEpochMilli(random.nextInt(Integer.MAX_VALUE));
       case "Payload" -> InlineBytes.of(Integer.toString(random.nextInt()).getBytes(UTF_8));
       case "String" -> "text \"ü\u0000\uD83D\uDE00 " + random.nextInt();
-      default -> throw new AssertionError("no values for " + c);
+      default -> throw new AssertionError("No random value generator for " + c);
     };
   }
 

@@ -18,7 +18,7 @@ import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/// The same streams and questions between two nodes, over real sockets (F1, F2).
+/// Tests streams and requests between two nodes over real sockets (F1, F2).
 class BlobClusterTest {
   record Question(String word) {}
 

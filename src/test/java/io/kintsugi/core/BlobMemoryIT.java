@@ -10,8 +10,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/// A gibibyte past a slow reader in a heap of a quarter of it (F2): within one node, and between
-/// two over a socket.
+/// Streams 1 GiB to a slow reader with a 256 MiB heap, within one node and between two (F2).
 class BlobMemoryIT {
   private static final int CHUNK_BYTES = 256 * 1024;
   private static final long LIMIT_SECONDS = 120;
@@ -42,7 +41,7 @@ class BlobMemoryIT {
       var said = new String(process.getInputStream().readAllBytes(), UTF_8).strip().split(" ", -1);
       assertThat(Long.parseLong(said[0])).isEqualTo(sizeBytes);
       assertThat(Long.parseLong(said[1]))
-          .as("bytes that waited at the reader")
+          .as("peak bytes buffered at the reader")
           .isPositive()
           .isLessThanOrEqualTo(StreamTransport.OBJECT_WINDOW_BYTES + CHUNK_BYTES);
     } finally {

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/// Every corner in the life of the two ends of a byte stream (F2).
+/// Tests the lifecycle of both ends of a byte stream (F2).
 class BlobTest {
   private static final int WINDOW = 1_000;
 
@@ -163,7 +163,7 @@ class BlobTest {
     right.run(() -> source.exceptionHandler(failed::complete));
     result(failed.future());
 
-    assertThat(BufferLease.keep(lent)).as("it is still lent").isTrue();
+    assertThat(BufferLease.keep(lent)).as("buffer is still leased").isTrue();
   }
 
   @Test

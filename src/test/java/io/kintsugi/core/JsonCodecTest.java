@@ -10,7 +10,6 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/// Records as they cross the bus.
 class JsonCodecTest {
   record Thing(String name, long sizeBytes, @Nullable String note, List<String> tags) {}
 

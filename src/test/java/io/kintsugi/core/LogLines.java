@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.slf4j.LoggerFactory;
 
-/// What a class logs while this is open, as the lines that a machine would read.
+/// Captures the log events of one class as JSON until it is closed.
 public final class LogLines implements AutoCloseable {
   private final List<JsonObject> lines = new CopyOnWriteArrayList<>();
   private final LogLayout layout = new LogLayout("node-1", true);
@@ -37,7 +37,7 @@ public final class LogLines implements AutoCloseable {
     return lines;
   }
 
-  /// The one line whose message begins so.
+  /// Returns the single event whose message starts with the given text.
   public JsonObject only(String message) {
     var found =
         lines.stream().filter(line -> line.getString("message").startsWith(message)).toList();

@@ -13,12 +13,12 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/// A deployed verticle that does nothing but lend its context and its hub to a test.
+/// Provides a Vert.x context and a stream multiplexer to tests.
 public final class Place extends VerticleBase {
   public static final StreamMultiplexer.Limits SHORT =
       new StreamMultiplexer.Limits(20, 100, 2_000, 60_000);
 
-  /// Less than the silence after which a usual stream is given up: what comes at once comes sooner.
+  /// Shorter than the default peer timeout, so that a timeout cannot pass for an immediate failure.
   private static final int WAIT_SECONDS = 25;
 
   private final String node;
@@ -53,7 +53,7 @@ public final class Place extends VerticleBase {
     return hub;
   }
 
-  /// Runs on this verticle's context, on one of its own as every message does.
+  /// Runs the work on a duplicate of this verticle's context, as a message handler would.
   public <T> T on(Callable<T> work) {
     Promise<T> promise = Promise.promise();
     hub();
@@ -84,7 +84,7 @@ public final class Place extends VerticleBase {
     try {
       return future.await(WAIT_SECONDS, SECONDS);
     } catch (TimeoutException e) {
-      return fail("nothing came within " + WAIT_SECONDS + " s", e);
+      return fail("No result within " + WAIT_SECONDS + " s", e);
     }
   }
 
@@ -96,6 +96,6 @@ public final class Place extends VerticleBase {
     } catch (Exception e) {
       return KintsugiException.from(e);
     }
-    return fail("it did not fail");
+    return fail("Expected a failure");
   }
 }

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/// Trying again (B6), in simulated time.
+/// Tests retries (B6) in simulated time.
 class RetryPolicyTest {
   private final SimulatedTime time = new SimulatedTime(null);
   private final List<Long> triedMillis = new ArrayList<>();
@@ -46,7 +46,6 @@ class RetryPolicyTest {
     assertThat(RetryPolicy.DELAYS.getFirst()).isEqualTo(Duration.ofMillis(100));
   }
 
-  /// Each pause is what it is said to be, and no product of the one before.
   @Test
   @DisplayName("test_backoff_calculation")
   void pauses() {
@@ -74,7 +73,7 @@ class RetryPolicyTest {
   @EnumSource(
       names = {"UNAVAILABLE", "TIMEOUT"},
       mode = EnumSource.Mode.EXCLUDE)
-  @DisplayName("B6: what does not exist, is refused, damaged or full is not tried again")
+  @DisplayName("B6: permanent failures are not retried")
   void neverAgain(FailureCode code) {
     assertThat(run(code, -1).failed()).isTrue();
     time.pass(Duration.ofSeconds(10));

@@ -13,7 +13,8 @@ import java.util.concurrent.Callable;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/// A world whose time passes when it is told to; all else is that of a real one, if there is one.
+/// An environment with a manually advanced clock. The bus, streams and compute pool come from an
+/// optional delegate.
 public final class SimulatedTime implements RuntimeEnvironment {
   private static final Instant BEGIN = Instant.parse("2026-01-01T00:00:00Z");
 
@@ -42,7 +43,7 @@ public final class SimulatedTime implements RuntimeEnvironment {
     this.real = real;
   }
 
-  /// Lets time pass, and what falls due in it happen.
+  /// Advances the clock and runs the tasks that become due.
   public void pass(Duration time) {
     long until = nowNanos + time.toNanos();
     for (var next = alarms.peek(); next != null && next.atNanos <= until; next = alarms.peek()) {
@@ -55,7 +56,7 @@ public final class SimulatedTime implements RuntimeEnvironment {
 
   private RuntimeEnvironment real() {
     if (real == null) {
-      throw new AssertionError("there is nothing but time here");
+      throw new AssertionError("SimulatedTime has no delegate environment");
     }
     return real;
   }

@@ -11,13 +11,12 @@ import io.vertx.core.eventbus.EventBusOptions;
 import io.vertx.test.fakecluster.FakeClusterManager;
 import java.util.concurrent.TimeUnit;
 
-/// A process of its own that moves much more than its heap past a reader slower than the writer,
-/// and prints the most bytes that ever waited at the reader.
+/// A child process that streams more data than fits in its heap to a slow reader.
 public final class SlowReader {
   private static final int WINDOW_BYTES = StreamTransport.OBJECT_WINDOW_BYTES;
   private static final int CHUNK_BYTES = 256 * 1024;
 
-  /// The reader rests after this many bytes, for as long as sets its rate.
+  /// The reader pauses after each burst.
   private static final int BURST_BYTES = 8 << 20;
 
   private static final int REST_MILLIS = 20;
@@ -36,9 +35,9 @@ public final class SlowReader {
     this.sink = sink;
   }
 
-  /// Moves the bytes and prints how many arrived and how many waited.
+  /// Prints the number of received bytes and the peak number of buffered bytes.
   ///
-  /// @param arguments bytes to move; `one` or `two` for the number of nodes
+  /// @param arguments the number of bytes to stream, then `one` or `two` for the number of nodes
   public static void main(String[] arguments) throws Exception {
     long sizeBytes = Long.parseLong(arguments[0]);
     boolean clustered = arguments[1].equals("two");

@@ -7,7 +7,7 @@ import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
 import java.util.List;
 
-/// What a receiver was given; touched on its context only.
+/// Collects the data and failures of a stream. Confined to the stream's context.
 public final class Taken {
   final Buffer bytes = Buffer.buffer();
   public final List<Buffer> buffers = new ArrayList<>();
@@ -33,7 +33,7 @@ public final class Taken {
     ended.tryFail(cause);
   }
 
-  /// Bytes taken when the end came, or its failure.
+  /// Completes with the number of received bytes when the stream ends.
   public Future<Integer> ended() {
     return ended.future();
   }

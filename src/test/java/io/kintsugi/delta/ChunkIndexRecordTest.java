@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Recipes as they are kept (B10).
+/// Tests the stored form of chunk indexes (B10).
 class ChunkIndexRecordTest {
   private static final Instant TIME = Instant.parse("2026-03-04T05:06:07.123456789Z");
 
@@ -26,7 +26,7 @@ class ChunkIndexRecordTest {
     if (ChunkIndexRecord.decode(bytes) instanceof Decoded.Sound(var value)) {
       return value;
     }
-    throw new AssertionError("cannot be read");
+    throw new AssertionError("Record could not be decoded");
   }
 
   @Test
@@ -56,7 +56,6 @@ class ChunkIndexRecordTest {
     assertThat(ChunkIndexRecord.decode(cut)).isInstanceOf(Decoded.Unreadable.class);
   }
 
-  /// The sum is right, and what it is of is nonsense.
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12})
   void nonsenseUnderARightSumIsNotReadEither(long seed) throws Exception {

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// How one copy becomes another (B10).
+/// Tests delta planning with random edits (B10).
 class DeltaPlanProperties {
   private static final int BYTES = 2 << 20;
   private static final Limits FREE = new Limits(1, 1 << 20);
@@ -27,7 +27,6 @@ class DeltaPlanProperties {
         limits);
   }
 
-  /// What comes of a plan.
   private static byte[] carriedOut(Pieced plan, byte[] wanted, byte[] old) {
     var made = new ByteArrayOutputStream();
     for (var piece : plan.pieces()) {
@@ -41,7 +40,6 @@ class DeltaPlanProperties {
     return made.toByteArray();
   }
 
-  /// Inserts, removes, overwrites, swaps and repeats here and there.
   private static byte[] edited(byte[] bytes, Random random) {
     var now = bytes;
     for (int edit = random.nextInt(6); edit >= 0; edit--) {
@@ -67,7 +65,7 @@ class DeltaPlanProperties {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16})
-  @DisplayName("B10: what a plan says, carried out, is the new file, within what the place takes")
+  @DisplayName("B10: applying a plan yields the target within the backend's limits")
   void aPlanMakesTheNewFileOfTheOld(long seed) {
     var random = new Random(seed);
     var old = FastCdcChunkerProperties.random(seed, BYTES);
@@ -85,12 +83,12 @@ class DeltaPlanProperties {
         assertThat(recipe.offset(piece.firstChunk())).isEqualTo(piece.position());
       }
     } else {
-      assertThat(least).as("where any piece will do there is something to use").isGreaterThan(1);
+      assertThat(least).as("only a minimum piece size can force a full copy").isGreaterThan(1);
     }
   }
 
   @Test
-  @DisplayName("B10: a small edit brings less than a tenth, also one that shifts everything")
+  @DisplayName("B10: a small edit transfers under 10%, even if it shifts all content")
   void aSmallEditBringsLessThanATenth() {
     var old = FastCdcChunkerProperties.random(1, BYTES);
     var made = new ByteArrayOutputStream();
@@ -106,7 +104,7 @@ class DeltaPlanProperties {
   }
 
   @Test
-  @DisplayName("B10: a plan says why all of a file is brought")
+  @DisplayName("B10: a full copy reports its reason")
   void aPlanSaysWhyAllOfAFileIsBrought() {
     var file = FastCdcChunkerProperties.random(1, BYTES);
     var other = FastCdcChunkerProperties.random(2, BYTES);
@@ -127,14 +125,14 @@ class DeltaPlanProperties {
   }
 
   @Test
-  @DisplayName("B10: of a short file all is read back, of a long one both sides of each seam")
+  @DisplayName("B10: read-back covers all of a small file and the piece boundaries of a large one")
   void theSampleHoldsEachSeam() {
     var old = FastCdcChunkerProperties.random(1, BYTES);
     var wanted = old.clone();
     wanted[BYTES / 2] ^= 1;
     var recipe = FastCdcChunkerProperties.recipe(wanted);
     if (!(plan(wanted, old, FREE) instanceof Pieced pieced)) {
-      throw new AssertionError("should be pieced");
+      throw new AssertionError("Expected a patch");
     }
     var sample = ChunkSampler.of(recipe, pieced.pieces(), new Random(1));
     assertThat(sample).isSorted().doesNotHaveDuplicates().contains(0, recipe.count() - 1);

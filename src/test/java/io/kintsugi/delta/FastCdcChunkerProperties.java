@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Where content cuts files (B10).
+/// Tests content-defined chunk boundaries (B10).
 class FastCdcChunkerProperties {
   private static final ChunkSizes SIZES = new ChunkSizes(1024, 4096, 16384);
   private static final int BYTES = 1 << 20;
@@ -23,7 +23,6 @@ class FastCdcChunkerProperties {
     return bytes;
   }
 
-  /// The ends of all chunks, looked for in one array.
   private static List<Integer> ends(byte[] bytes) {
     var cutter = new FastCdcChunker(SIZES);
     var ends = new ArrayList<Integer>();
@@ -43,7 +42,7 @@ class FastCdcChunkerProperties {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5})
-  @DisplayName("B10: chunks follow one another and keep to their bounds")
+  @DisplayName("B10: chunks are contiguous and within the size bounds")
   void chunksKeepToTheirBoundsAndAreAboutAsLongAsWished(long seed) {
     var bytes = random(seed, BYTES + (int) seed * 977);
     var ends = ends(bytes);
@@ -63,7 +62,7 @@ class FastCdcChunkerProperties {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6})
-  @DisplayName("B10: the same bytes are cut alike however they come")
+  @DisplayName("B10: boundaries do not depend on input buffering")
   void theSameBytesAreCutAlikeHoweverTheyCome(long seed) {
     var bytes = random(seed, BYTES / 4);
     var random = new Random(seed);
@@ -101,7 +100,7 @@ class FastCdcChunkerProperties {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8})
-  @DisplayName("B10: an insertion or a deletion moves only the borders near it")
+  @DisplayName("B10: an insertion or deletion moves only nearby boundaries")
   void anEditMovesOnlyTheBordersNearIt(long seed) {
     var random = new Random(seed);
     var before = random(seed, BYTES);
@@ -136,7 +135,7 @@ class FastCdcChunkerProperties {
   }
 
   @Test
-  @DisplayName("B10: bytes that are all alike are cut at the longest length")
+  @DisplayName("B10: uniform content yields maximum-size chunks")
   void bytesThatAreAllAlikeAreCutAtTheLongestLength() {
     var recipe = recipe(new byte[BYTES]);
     assertThat(recipe.count()).isEqualTo(BYTES / SIZES.maxBytes());
@@ -144,9 +143,9 @@ class FastCdcChunkerProperties {
     assertThat(recipe(new byte[1]).sizeBytes()).isEqualTo(1);
   }
 
-  /// Recipes that are kept stay true for ever, so this must never need to be changed.
+  /// Stored chunk indexes depend on these values. Never update them.
   @Test
-  @DisplayName("B10: where content is cut is the same for ever")
+  @DisplayName("B10: boundaries are stable across releases")
   void whereContentIsCutIsTheSameForEver() {
     assertThat(GearTable.table()[0]).isEqualTo(FIRST_OF_GEAR);
     assertThat(ends(random(42, 60_000))).containsExactly(ENDS_FOR_EVER);

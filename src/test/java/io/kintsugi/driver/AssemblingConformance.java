@@ -16,17 +16,15 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// What every [StorageDriver] promises of files that are put together of others (B10).
+/// The [StorageDriver] contract for assembling files from ranges of other files (B10).
 public abstract class AssemblingConformance extends ListingConformance {
   private static final int MEBI = 1 << 20;
   private static final int BASE_BYTES = 12 * MEBI;
 
-  /// Whether this kind copies ranges by itself.
   public boolean copiesRanges() {
     return true;
   }
 
-  /// Whether it shows what is not published yet.
   boolean showsUnpublished() {
     return true;
   }
@@ -62,7 +60,7 @@ public abstract class AssemblingConformance extends ListingConformance {
   }
 
   @Test
-  @DisplayName("B10: it says whether it copies ranges of files by itself")
+  @DisplayName("B10: reports whether range copies are supported")
   void itSaysWhetherItCopiesRangesByItself() throws Exception {
     driver.createRoot();
     switch (driver.copying()) {
@@ -79,7 +77,7 @@ public abstract class AssemblingConformance extends ListingConformance {
   }
 
   @Test
-  @DisplayName("B10: a file is put together of ranges of another and of new bytes, and replaces it")
+  @DisplayName("B10: assembles a replacement from base ranges and new bytes")
   void aFileIsPutTogetherOfRangesOfAnotherAndOfNewBytes() throws Exception {
     var base = plantBase();
     if (!copiesRanges()) {
@@ -126,14 +124,14 @@ public abstract class AssemblingConformance extends ListingConformance {
     assertThat(driver.stat("docs/x").sizeBytes()).isEqualTo(length);
   }
 
-  /// Promised is only what is published so much later.
+  /// publishedEntry() is reliable only after the timestamp granularity has elapsed.
   private void awaitGrain() throws InterruptedException {
     long millis = driver.timeGrain().toMillis();
     assertThat(new CountDownLatch(1).await(millis, TimeUnit.MILLISECONDS)).isFalse();
   }
 
   @Test
-  @DisplayName("a file bears the time that it is told to; in a bucket that of its writing")
+  @DisplayName("sets the modification time, except on S3")
   void aFileBearsTheTimeThatItIsToldTo() throws Exception {
     driver.createRoot();
     driver.createDirectory("docs");
@@ -162,7 +160,7 @@ public abstract class AssemblingConformance extends ListingConformance {
   }
 
   @Test
-  @DisplayName("B10: what somebody else wrote after it is not told as published")
+  @DisplayName("B10: returns no published entry after another writer's change")
   void whatSomebodyElseWroteAfterItIsNotToldAsPublished() throws Exception {
     plantBase();
     try (var file = driver.createAssembling("docs/x", null, 3)) {
@@ -177,7 +175,7 @@ public abstract class AssemblingConformance extends ListingConformance {
   }
 
   @Test
-  @DisplayName("B10: what was not published leaves the old file whole and nothing beside it")
+  @DisplayName("B10: an unpublished assembly leaves the old file and no temporary file")
   void whatWasNotPublishedLeavesTheOldFileWhole() throws Exception {
     var base = plantBase();
     if (copiesRanges()) {
@@ -199,7 +197,7 @@ public abstract class AssemblingConformance extends ListingConformance {
   }
 
   @Test
-  @DisplayName("B10: ranges beyond the other file's end make no file")
+  @DisplayName("B10: a range past the end of the base produces no file")
   void rangesBeyondTheEndMakeNoFile() throws Exception {
     var base = plantBase();
     if (!copiesRanges()) {
@@ -220,7 +218,7 @@ public abstract class AssemblingConformance extends ListingConformance {
   }
 
   @Test
-  @DisplayName("B10: a file that a dead process left unfinished is swept away once it is old")
+  @DisplayName("B10: a crashed assembly is cleaned up once it is old")
   void whatADeadProcessLeftIsSweptAwayOnceItIsOld() throws Exception {
     var base = plantBase();
     var died = newDriverOfTheSameRoot();
@@ -246,7 +244,7 @@ public abstract class AssemblingConformance extends ListingConformance {
   }
 
   @Test
-  @DisplayName("B1: what is published is whole, also where it goes in parts and at their borders")
+  @DisplayName("B1: multipart content is intact across part boundaries")
   void whatIsPublishedInPartsIsWhole() throws Exception {
     driver.createRoot();
     int length = 11 * MEBI + 7;
@@ -274,10 +272,10 @@ public abstract class AssemblingConformance extends ListingConformance {
     }
   }
 
-  /// As another process would have it.
+  /// Simulates a second process.
   public abstract StorageDriver newDriverOfTheSameRoot() throws Exception;
 
-  /// The same root, and parts of five mebibytes where what is long goes in parts.
+  /// Uses the same root and, for multipart backends, 5 MiB parts.
   StorageDriver newDriverOfSmallParts() throws Exception {
     return newDriverOfTheSameRoot();
   }

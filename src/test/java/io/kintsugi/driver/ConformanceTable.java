@@ -22,9 +22,8 @@ import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.TestWatcher;
 
-/// Writes into `target/conformance.md` which driver keeps which promise, as its tests found it: a
-/// row for each test that all of them share, a column for each driver. Suites of several runs add
-/// up.
+/// Writes the conformance results to `target/conformance.md`, with a row per shared test and a
+/// column per driver. Results accumulate across runs.
 final class ConformanceTable implements TestWatcher, AfterAllCallback {
   private static final Path DIRECTORY = Path.of("target", "conformance");
   private static final Path TABLE = Path.of("target", "conformance.md");
@@ -67,7 +66,7 @@ final class ConformanceTable implements TestWatcher, AfterAllCallback {
     Files.createDirectories(DIRECTORY);
     var lines = new ArrayList<String>();
     new TreeMap<>(found).forEach((promise, word) -> lines.add(promise + "\t" + word));
-    // Another JVM of the same build may write it just now.
+    // Another test JVM may be writing the table concurrently.
     try (var lock = FileChannel.open(DIRECTORY.resolve("lock"), CREATE, WRITE)) {
       lock.lock();
       Files.write(DIRECTORY.resolve(driver + ".tsv"), lines);

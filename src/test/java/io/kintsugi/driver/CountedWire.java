@@ -11,7 +11,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
-/// A way to a server of TCP that counts every byte on it, in both directions.
+/// A TCP proxy that counts the bytes it forwards.
 public final class CountedWire implements AutoCloseable {
   private static final int PIECE_BYTES = 64 << 10;
 
@@ -21,7 +21,7 @@ public final class CountedWire implements AutoCloseable {
   private final AtomicLong fromServer = new AtomicLong();
   private final Set<Socket> open = ConcurrentHashMap.newKeySet();
 
-  /// @param port of the server, on loopback
+  /// @param port the server's loopback port
   public CountedWire(int port) throws IOException {
     this.port = port;
     server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
@@ -32,7 +32,7 @@ public final class CountedWire implements AutoCloseable {
     return server.getLocalPort();
   }
 
-  /// Bytes that went to the server, and came from it, since this was made.
+  /// Returns the total for both directions.
   public long bytes() {
     return toServer.get() + fromServer.get();
   }
@@ -59,7 +59,7 @@ public final class CountedWire implements AutoCloseable {
         to) {
       carry(from.getInputStream(), to.getOutputStream(), count);
     } catch (IOException e) {
-      // Either end may go at any time; then both are closed.
+      // Either side may disconnect at any time, which closes both sockets.
       open.remove(from);
     }
     open.remove(to);

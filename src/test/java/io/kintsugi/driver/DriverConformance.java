@@ -30,9 +30,8 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/// What every [StorageDriver] promises (B1). Each kind has a subclass that says how one is made.
+/// The contract that every [StorageDriver] must satisfy (B1). Each backend has a subclass.
 public abstract class DriverConformance extends AssemblingConformance {
-  /// Whether this kind can let a file grow.
   public abstract boolean canAppend();
 
   @Test
@@ -200,7 +199,7 @@ public abstract class DriverConformance extends AssemblingConformance {
         for (int length : new int[] {1, 4096, 5000, 1 << 20, content.length}) {
           int end = Math.min(content.length, from + length);
           assertThat(bytesOf(file, from, length))
-              .as("%d bytes from %d on", length, from)
+              .as("%d bytes at offset %d", length, from)
               .isEqualTo(Arrays.copyOfRange(content, from, end));
         }
       }
@@ -227,7 +226,7 @@ public abstract class DriverConformance extends AssemblingConformance {
         file.expect(0, content.length + 1_000_000L);
         for (int at = 0; at < content.length; at += piece) {
           assertThat(bytesOf(file, at, piece))
-              .as("%d bytes from %d on", piece, at)
+              .as("%d bytes at offset %d", piece, at)
               .isEqualTo(Arrays.copyOfRange(content, at, Math.min(content.length, at + piece)));
           if (at % 7 == 3) {
             assertThat(bytesOf(file, 77, 3)).isEqualTo(Arrays.copyOfRange(content, 77, 80));
@@ -254,10 +253,10 @@ public abstract class DriverConformance extends AssemblingConformance {
         DirectoryWatchers.begin(
             driver, "docs", Duration.ofMillis(50), DirectoryWatchers.Told.ALL, told::add);
     try {
-      // Only what comes after the first look is told.
+      // A polling watch reports nothing until it has taken its baseline.
       for (int i = 0; isBlind(told); i++) {
         driver.createSmall("docs/new" + i, bytes("new").array());
-        assertThat(i).as("files made, and none told").isLessThan(100);
+        assertThat(i).as("files created without an event").isLessThan(100);
       }
       driver.remove("docs/gone");
       driver.rewriteSmall("docs/changed", bytes("and after").array());
@@ -267,13 +266,13 @@ public abstract class DriverConformance extends AssemblingConformance {
                   new StorageDriver.Change.Vanished("docs/gone"),
                   new StorageDriver.Change.Appeared("docs/changed", false)));
       while (!wanted.isEmpty()) {
-        wanted.remove(Objects.requireNonNull(told.poll(30, TimeUnit.SECONDS), "nothing came"));
+        wanted.remove(Objects.requireNonNull(told.poll(30, TimeUnit.SECONDS), "no event received"));
       }
       assertThat(told).doesNotContain(new StorageDriver.Change.Appeared("docs/kept", false));
     } finally {
       watch.close();
     }
-    // Those of origins that were stopped before may take a moment longer.
+    // Watches of origins stopped by earlier tests may take a moment to end.
     await()
         .atMost(Duration.ofSeconds(30))
         .untilAsserted(() -> {
@@ -282,7 +281,6 @@ public abstract class DriverConformance extends AssemblingConformance {
         });
   }
 
-  /// False once one of the new files was told.
   private static boolean isBlind(BlockingQueue<StorageDriver.Change> told)
       throws InterruptedException {
     for (var next = told.poll(300, TimeUnit.MILLISECONDS);
@@ -303,7 +301,7 @@ public abstract class DriverConformance extends AssemblingConformance {
         .toList();
   }
 
-  /// Files that this process has open though they bear no name any more.
+  /// Returns the unlinked snapshot files that this process has open.
   private static List<String> watchFiles() throws IOException {
     var open = new ArrayList<String>();
     try (var links = Files.list(Path.of("/proc/self/fd"))) {
@@ -328,7 +326,7 @@ public abstract class DriverConformance extends AssemblingConformance {
       for (var name : stale) {
         write(name, "half");
       }
-      write("docs/.kintsugi-of-somebody-else", "whole");
+      write("docs/.kintsugi-foreign", "whole");
     }
     var now = Instant.now();
     var apart = Set.of("apart");
@@ -336,7 +334,7 @@ public abstract class DriverConformance extends AssemblingConformance {
     int swept = TempFileCleanup.sweep(driver, now.plusSeconds(3600), apart, _ -> true);
     if (onDisk() != null) {
       assertThat(swept).isEqualTo(1);
-      assertThat(driver.list("docs")).containsExactlyInAnyOrder("x", ".kintsugi-of-somebody-else");
+      assertThat(driver.list("docs")).containsExactlyInAnyOrder("x", ".kintsugi-foreign");
       assertThat(driver.list("apart")).containsExactly(".kintsugi-0123.part");
     }
     assertThat(driver.sizeOf("docs/x")).isEqualTo(1);
@@ -361,7 +359,7 @@ public abstract class DriverConformance extends AssemblingConformance {
     assertThat(text("folder/file")).isEqualTo("x");
     driver.remove("folder/file");
     driver.removeDirectory("folder");
-    write("folder", "a file may bear its name");
+    write("folder", "the name is reusable");
     assertThat(driver.list("")).containsExactly("folder");
   }
 
@@ -558,7 +556,7 @@ public abstract class DriverConformance extends AssemblingConformance {
       assertThat(read(file, size - 3, 100)).isEqualTo("ked");
       assertThat(read(file, size, 100)).isEmpty();
     }
-    // The whole of it takes a while; the last part shows as well what becomes of the heap.
+    // Reading everything is slow, and the tail is enough to measure heap use.
     long from = Boolean.getBoolean("kintsugi.long") ? 0 : size - (128L << 20);
     try (var file = driver.openRead("big")) {
       assertThat(marks(file, from, size))
@@ -566,7 +564,7 @@ public abstract class DriverConformance extends AssemblingConformance {
     }
   }
 
-  /// Reads on and counts the letters m.
+  /// Counts the letter `m` in the range and asserts that heap use stays bounded.
   private static long marks(StorageDriver.Reading file, long from, long end)
       throws DriverException {
     var piece = ByteBuffer.allocate(1 << 20);
@@ -579,7 +577,7 @@ public abstract class DriverConformance extends AssemblingConformance {
         count += piece.get(i) == 'm' ? 1 : 0;
       }
     }
-    assertThat(usedHeap() - least).as("bytes of heap more than before").isLessThan(64L << 20);
+    assertThat(usedHeap() - least).as("heap growth in bytes").isLessThan(64L << 20);
     return count;
   }
 
@@ -588,10 +586,9 @@ public abstract class DriverConformance extends AssemblingConformance {
     return Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();
   }
 
-  /// Makes a file of this length on the side of the place, zero but for the word `marked` here and
-  /// there.
+  /// Creates a zero-filled file directly on the backend, with `marked` at the given offsets.
   void plantSparse(String name, long sizeBytes, long[] spots) throws Exception {
-    var disk = Objects.requireNonNull(onDisk(), "a kind that is on no disk plants by itself");
+    var disk = Objects.requireNonNull(onDisk(), "backends without a local root must override this method");
     try (var file = new RandomAccessFile(disk.resolve(name).toFile(), "rw")) {
       file.setLength(sizeBytes);
       for (long spot : spots) {

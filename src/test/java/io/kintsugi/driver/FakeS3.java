@@ -18,17 +18,17 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Predicate;
 
-/// A little of S3 in this process, for answers that no real server gives when it is asked to.
+/// A minimal in-process S3 server for responses that real servers cannot be made to give on demand.
 public final class FakeS3 implements AutoCloseable {
   public static final String ACCESS_KEY = "AKIDTELLNOBODY";
   public static final String SECRET_KEY = "ThisIsTheSecretThatNobodyMaySee";
 
-  /// What was asked: method, path and query.
+  /// The method and URI of each received request.
   public final List<String> asked = new CopyOnWriteArrayList<>();
 
   public final Map<String, Buffer> objects = new ConcurrentSkipListMap<>();
 
-  /// Answers in place of this server where it says true.
+  /// Runs before the default handler and returns true if it handled the request.
   public volatile Predicate<HttpServerRequest> first = _ -> false;
 
   private final HttpServer server;

@@ -11,16 +11,16 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
-/// A way to a server of TCP that can be slow, torn, or swallow everything. It can be changed while
-/// connections are open.
+/// A TCP proxy that injects delays, resets and data loss. The mode can change while connections are
+/// open.
 public final class FaultyWire implements AutoCloseable {
   public enum Mood {
     WELL,
-    /// Every piece takes its time.
+    /// Delays every chunk.
     SLOW,
-    /// The server's answers come a few bytes at a time.
+    /// Delivers responses a few bytes at a time.
     TRICKLE,
-    /// Connections are taken, and nothing comes of what is sent.
+    /// Accepts connections but discards all data.
     BLACK_HOLE,
     /// Connections are reset as soon as something is sent.
     RESET
@@ -37,7 +37,6 @@ public final class FaultyWire implements AutoCloseable {
   private final Set<NetSocket> open = ConcurrentHashMap.newKeySet();
   private volatile Mood mood = Mood.WELL;
 
-  /// After so many more bytes of answers the mood turns.
   private final AtomicLong untilTurn = new AtomicLong(Long.MAX_VALUE);
 
   private volatile Mood next = Mood.WELL;
@@ -61,7 +60,7 @@ public final class FaultyWire implements AutoCloseable {
     this.mood = mood;
   }
 
-  /// Turns after so many bytes of answers.
+  /// Switches the mode after the given number of response bytes.
   public void turns(Mood mood, long afterBytes) {
     next = mood;
     untilTurn.set(afterBytes);

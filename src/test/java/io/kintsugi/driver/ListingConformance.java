@@ -25,10 +25,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/// What every [StorageDriver] promises about names: one, a page of them, a whole tree.
+/// The [StorageDriver] contract for stat, paged listings and directory walks.
 @ExtendWith(ConformanceTable.class)
 public abstract class ListingConformance {
-  /// Names whose order goes wrong in one way or another: by kind, by UTF-16, by language.
+  /// Names that expose ordering by entry type, UTF-16 or locale.
   private static final List<String> FILES =
       List.of("a-b", "a.txt", "b", "a b", "\u00e9", "z", "\uff5e", "\ud834\udd1e", "zz", "Z");
 
@@ -36,13 +36,12 @@ public abstract class ListingConformance {
 
   public StorageDriver driver;
 
-  /// A driver on a root that does not exist yet.
+  /// Creates a driver whose root does not exist yet.
   public abstract StorageDriver newDriver() throws Exception;
 
-  /// Where the root of the driver made last lies on a disk of this machine; null if on none.
+  /// Returns the local path behind the latest driver's root, or null if there is none.
   public abstract @Nullable Path onDisk();
 
-  /// Whether it sees that a link is none of the other kinds.
   public boolean tellsLinks() {
     return onDisk() != null;
   }
@@ -193,7 +192,7 @@ public abstract class ListingConformance {
         });
   }
 
-  /// A small tree; answers its cursors in order.
+  /// Creates a small tree and returns its cursors in order.
   private List<String> plantTree() throws DriverException {
     driver.createRoot();
     for (var directory : List.of("t", "t/a", "t/a/deep", "t/a/deep/er", "t/empty", "u")) {

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// B1 on another node's own S3.
+/// Runs the driver conformance suite (B1) against another Kintsugi node's S3 gateway.
 class S3EdgeDriverIT extends DriverConformance {
   private static final AtomicInteger ROOTS = new AtomicInteger();
   @TempDir private static Path data;
@@ -86,7 +86,7 @@ class S3EdgeDriverIT extends DriverConformance {
     return null;
   }
 
-  /// There is no short way for so many bytes into a node, so only the long round brings them all.
+  /// The data must really be uploaded, so only the long suite uses the full size.
   @Override
   @Test
   void aFileBeyondFourGibibytesIsReadInTheRightRangesWithAFlatHeap() throws Exception {

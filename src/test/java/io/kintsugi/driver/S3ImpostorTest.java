@@ -19,8 +19,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// What an S3 origin makes of those on the way who answer in the place of its server: firewalls
-/// that refuse with a page and a 200, portals, balancers without anybody behind them (B9).
+/// Tests responses that come from an intermediary rather than the S3 server: firewall block pages,
+/// captive portals and load balancers without a backend (B9).
 class S3ImpostorTest {
   private static final byte[] SMALL = "content".getBytes(UTF_8);
   private static final String PAGE = "<html><body>Request rejected. Your ID is 4711.</body></html>";
@@ -63,7 +63,6 @@ class S3ImpostorTest {
     }
   }
 
-  /// A page for whatever is asked for so.
   private void reject(Predicate<HttpServerRequest> whatever) {
     server.first =
         request -> {
@@ -85,7 +84,7 @@ class S3ImpostorTest {
   }
 
   @Test
-  @DisplayName("B9: what a firewall refused with a page and a 200 was not written")
+  @DisplayName("B9: a block page with status 200 does not acknowledge a write")
   void aPageIsNoAcknowledgement() throws Exception {
     write("objects/0a1/x", SMALL);
     reject(request -> request.method().name().equals("PUT"));
@@ -112,7 +111,7 @@ class S3ImpostorTest {
   }
 
   @Test
-  @DisplayName("B9: a page is neither the content of an object nor its length")
+  @DisplayName("B9: a block page is not returned as object content or size")
   void aPageIsNoContent() throws Exception {
     write("objects/0a1/x", SMALL);
     reject(request -> request.getHeader("range") != null);
@@ -127,7 +126,7 @@ class S3ImpostorTest {
   }
 
   @Test
-  @DisplayName("B9: a portal that sends everybody to its own page is not taken for the bucket")
+  @DisplayName("B9: a captive portal's redirect is not followed")
   void aPortalIsNotFollowed() throws Exception {
     try (var portal = new FakeS3(vertx)) {
       server.first =
@@ -147,7 +146,7 @@ class S3ImpostorTest {
   }
 
   @Test
-  @DisplayName("B9: where a bucket was for a while is forgotten once nobody answers there")
+  @DisplayName("B9: an unreachable redirect target is abandoned")
   void aPlaceForAWhileIsForgotten() throws Exception {
     try (var there = new FakeS3(vertx)) {
       server.first =
@@ -166,7 +165,7 @@ class S3ImpostorTest {
   }
 
   @Test
-  @DisplayName("B2: that nobody has anything is no absence, even a moment after all was well")
+  @DisplayName("B2: a blanket 404 is detected even if the root was just verified")
   void thatAllIsMissingIsNoAbsence() throws Exception {
     write("x", SMALL);
     driver.identity();
@@ -177,7 +176,7 @@ class S3ImpostorTest {
         };
     assertThat(faultOf(() -> driver.stat("x"))).isInstanceOf(DriverError.NotFound.class);
     assertThat(faultOf(driver::identity))
-        .as("asked after it")
+        .as("identity check after NotFound")
         .isInstanceOf(DriverError.Misconfigured.class);
   }
 }

@@ -14,7 +14,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// B1 on S3Proxy, which checks signatures and does what S3 does.
+/// Runs the driver conformance suite (B1) against S3Proxy, which verifies signatures and follows S3
+/// closely.
 class S3ProxyDriverIT extends DriverConformance {
   private static final AtomicInteger ROOTS = new AtomicInteger();
   @TempDir private static Path directory;
@@ -65,7 +66,7 @@ class S3ProxyDriverIT extends DriverConformance {
     return null;
   }
 
-  /// Half a gibibyte is copied at once, more in parts.
+  /// Objects above 512 MiB are copied in parts.
   @Test
   void aLongObjectIsMovedByTheServerInParts() throws Exception {
     driver.createRoot();
@@ -84,7 +85,6 @@ class S3ProxyDriverIT extends DriverConformance {
     driver.remove("moved/long");
   }
 
-  /// Nothing of it is kept but a window.
   @Test
   void aLongObjectIsWrittenWithAFlatHeap() throws Exception {
     driver.createRoot();
@@ -97,7 +97,7 @@ class S3ProxyDriverIT extends DriverConformance {
         piece.putLong(0, at);
         file.write(piece);
         if (at % (64 << 20) == 0) {
-          assertThat(usedHeap() - before).as("bytes of heap more").isLessThan(32L << 20);
+          assertThat(usedHeap() - before).as("heap growth in bytes").isLessThan(32L << 20);
         }
       }
       file.flush();

@@ -20,7 +20,8 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// B1 on s3rver, which takes no notice of conditions and has tags of its own.
+/// Runs the driver conformance suite (B1) against s3rver, which ignores conditional headers and has
+/// non-standard ETags.
 class S3RverDriverIT extends DriverConformance {
   private static final AtomicInteger ROOTS = new AtomicInteger();
   @TempDir private static Path directory;
@@ -86,7 +87,7 @@ class S3RverDriverIT extends DriverConformance {
 
   @Override
   @Test
-  @DisplayName("B10: that it copies no ranges is found out at the first try, and said from then on")
+  @DisplayName("B10: missing range copy support is detected on first use")
   void itSaysWhetherItCopiesRangesByItself() throws Exception {
     driver.createRoot();
     var content = new byte[6 << 20];
@@ -102,8 +103,8 @@ class S3RverDriverIT extends DriverConformance {
     assertThat(driver.sizeOf("x")).isEqualTo(content.length);
   }
 
-  /// It writes a body into the very object, and keeps what came of it when its sender dies. What is
-  /// there then is no shard that verifies, and no driver can do more.
+  /// s3rver writes in place and keeps a partial body when the client dies. The driver cannot
+  /// prevent this; such a shard fails verification.
   @Override
   @Test
   void whatADeadProcessLeftIsSweptAwayOnceItIsOld() throws Exception {
@@ -116,8 +117,8 @@ class S3RverDriverIT extends DriverConformance {
     assertThat(TempFileCleanup.sweep(driver, later, Set.of(), _ -> false)).isZero();
   }
 
-  /// It writes into the very file that others read, so that they may be refused meanwhile; no
-  /// driver can make up for that. What is published is there afterwards.
+  /// s3rver overwrites in place, so concurrent reads can fail. Only the published content is
+  /// checked.
   @Override
   @Test
   void readersSeeTheOldOrTheNewWhileAFileIsReplacedAgainAndAgain() throws Exception {

@@ -20,8 +20,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 
-/// A server of somebody else that speaks S3, as a process of its own on loopback. It is started
-/// with a bucket `origin`, and ends with the test.
+/// Runs a third-party S3 server as a child process on loopback, with a bucket named `origin`.
 public final class S3Servers implements AutoCloseable {
   public static final String BUCKET = "origin";
   public static final String ACCESS_KEY = "S3RVER";
@@ -46,15 +45,14 @@ public final class S3Servers implements AutoCloseable {
     awaitAnswer();
   }
 
-  /// S3Proxy, which checks signatures and keeps to what S3 does.
+  /// Starts S3Proxy, which verifies signatures and follows S3 closely.
   ///
-  /// @param lines further properties
+  /// @param lines additional configuration properties
   public static S3Servers proxy(Path directory, String... lines) throws Exception {
     return proxy(directory, freePort(), SECRET_KEY, lines);
   }
 
-  /// Ends it, and starts another where it was, which keeps what it kept and knows this secret
-  /// alone.
+  /// Restarts the server with the same port and data but another secret key.
   public S3Servers restartedWith(String secret) throws Exception {
     kill();
     return proxy(Objects.requireNonNull(log.getParent()), port, secret);
@@ -85,12 +83,12 @@ public final class S3Servers implements AutoCloseable {
             "-Xmx256m",
             "-XX:TieredStopAtLevel=1",
             "-jar",
-            present("s3proxy.jar", "mvn verify brings it").toString(),
+            present("s3proxy.jar", "run mvn verify to download it").toString(),
             "--properties",
             file.toString()));
   }
 
-  /// s3rver, which takes much of S3 lightly.
+  /// Starts s3rver, a lenient and incomplete S3 implementation.
   public static S3Servers sloppy(Path directory) throws Exception {
     int port = freePort();
     var data = Files.createDirectories(directory.resolve("data"));
@@ -103,7 +101,7 @@ public final class S3Servers implements AutoCloseable {
         port,
         List.of(
             "node",
-            // For the cipher in which it keeps where a listing goes on.
+            // s3rver encrypts continuation tokens with a legacy cipher.
             "--openssl-legacy-provider",
             script.toString(),
             "-a",
@@ -138,13 +136,13 @@ public final class S3Servers implements AutoCloseable {
           http.send(HttpRequest.newBuilder(endpoint()).build(), BodyHandlers.discarding());
           return;
         } catch (IOException e) {
-          // Nobody listens yet, or whoever does is not ready to answer.
+          // Not ready yet.
           process.waitFor(50, TimeUnit.MILLISECONDS);
         }
       }
     }
     close();
-    throw new AssertionError("the server does not answer:\n" + Files.readString(log));
+    throw new AssertionError("The S3 server did not start:\n" + Files.readString(log));
   }
 
   public URI endpoint() {
@@ -164,12 +162,11 @@ public final class S3Servers implements AutoCloseable {
         endpoint, BUCKET, prefix, new Secret(ACCESS_KEY), new Secret(SECRET_KEY));
   }
 
-  /// Where its bucket lies on this disk.
   public Path bucket() {
     return log.resolveSibling("data").resolve(BUCKET);
   }
 
-  /// A file of zeros but for the word `marked` here and there.
+  /// Creates a zero-filled file with `marked` at the given offsets.
   static void plantSparse(Path path, long sizeBytes, long[] spots) throws IOException {
     try (var file = new RandomAccessFile(path.toFile(), "rw")) {
       file.setLength(sizeBytes);
@@ -188,7 +185,6 @@ public final class S3Servers implements AutoCloseable {
     return process.isAlive();
   }
 
-  /// In the middle of whatever it does.
   public void kill() throws InterruptedException {
     process.destroyForcibly().waitFor();
   }

@@ -9,7 +9,7 @@ import java.time.Duration;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// Samba's server on loopback, from a folder of its own.
+/// Runs Samba on loopback with all its state in one directory.
 public final class SambaServer implements AutoCloseable {
   public static final String PASSWORD = "correct horse battery staple";
 
@@ -26,7 +26,7 @@ public final class SambaServer implements AutoCloseable {
     return start(directory, "server min protocol = SMB3");
   }
 
-  /// @param protocols which it speaks
+  /// @param protocols smb.conf lines that select the protocol versions
   public static SambaServer start(Path directory, String protocols) throws Exception {
     for (var name : new String[] {"data", "private", "lock", "state", "cache", "ncalrpc", "pid"}) {
       Files.createDirectories(directory.resolve(name));
@@ -81,7 +81,7 @@ public final class SambaServer implements AutoCloseable {
     return server;
   }
 
-  /// Starts it again where it was.
+  /// Starts the server again with the same port and data.
   public void restart() throws Exception {
     process =
         ServerProcess.start(
@@ -127,7 +127,6 @@ public final class SambaServer implements AutoCloseable {
         ConnectionPoolSettings.USUAL.within(timeout));
   }
 
-  /// In the middle of whatever it does.
   public void kill() {
     process().kill();
   }

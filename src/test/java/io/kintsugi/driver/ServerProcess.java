@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/// A program that a test started, with all that it started itself; known by their ids alone.
+/// Controls a process started by a test, and its descendants, by process id.
 public final class ServerProcess {
   private static final long TIMEOUT_SECONDS = 60;
 
@@ -28,7 +28,7 @@ public final class ServerProcess {
     this.log = log;
   }
 
-  /// Starts a program of the machine; what it says goes to a file.
+  /// Starts a program and appends its output to the log.
   public static ServerProcess start(Path log, String... command) throws IOException {
     require(command[0]);
     var process =
@@ -39,14 +39,13 @@ public final class ServerProcess {
     return new ServerProcess(process, log);
   }
 
-  /// Fails loudly if the machine lacks a program.
   private static void require(String program) {
     assertThat(Path.of(program))
-        .as("%s is missing; on Debian: see the packages in .ci/run", program)
+        .as("%s is missing; bin/verify installs the required packages", program)
         .isExecutable();
   }
 
-  /// Runs a program to its end.
+  /// Runs a program and asserts that it succeeds.
   public static void run(String input, String... command) throws IOException, InterruptedException {
     require(command[0]);
     var process = new ProcessBuilder(command).redirectErrorStream(true).start();
@@ -55,7 +54,7 @@ public final class ServerProcess {
     }
     var said = new String(process.getInputStream().readAllBytes(), UTF_8);
     assertThat(process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isTrue();
-    assertThat(process.exitValue()).as("%s said %s", List.of(command), said).isZero();
+    assertThat(process.exitValue()).as("%s printed %s", List.of(command), said).isZero();
   }
 
   public static int freePort() throws IOException {
@@ -64,9 +63,8 @@ public final class ServerProcess {
     }
   }
 
-  /// Until somebody listens there.
   void awaitPort(int port) throws InterruptedException, IOException {
-    await("nobody listens at " + port, () -> isOpen(port));
+    await("no listener on port " + port, () -> isOpen(port));
   }
 
   public interface Condition {
@@ -78,7 +76,7 @@ public final class ServerProcess {
     long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
     while (!condition.holds()) {
       assertThat(process.isAlive() && System.nanoTime() < end)
-          .as("%s; it said: %s", otherwise, Files.readString(log))
+          .as("%s; process output: %s", otherwise, Files.readString(log))
           .isTrue();
       TimeUnit.MILLISECONDS.sleep(20);
     }
@@ -97,8 +95,7 @@ public final class ServerProcess {
     return Stream.concat(Stream.of(process.toHandle()), process.descendants()).toList();
   }
 
-  /// Stops them where they are, as if they hung. Until the last thread has met the signal it may
-  /// still answer.
+  /// Simulates a hang with SIGSTOP and waits until every thread has stopped.
   public void freeze() throws IOException, InterruptedException {
     var all = all();
     signal("-STOP", all);
@@ -133,14 +130,13 @@ public final class ServerProcess {
     new ProcessBuilder(command).start().waitFor();
   }
 
-  /// Ends them as a loss of power would.
+  /// Sends SIGKILL to the process tree and waits for it to exit.
   public void kill() {
     var processes = all();
     processes.forEach(ProcessHandle::destroyForcibly);
     processes.forEach(one -> one.onExit().orTimeout(TIMEOUT_SECONDS, TimeUnit.SECONDS).join());
   }
 
-  /// Until it ended by itself.
   boolean ended() throws InterruptedException {
     return process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS);
   }

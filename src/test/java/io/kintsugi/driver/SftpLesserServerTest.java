@@ -27,7 +27,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// A server that knows passwords, and nothing of what OpenSSH added to the protocol.
+/// Tests a server with password authentication and without OpenSSH extensions.
 class SftpLesserServerTest {
   private static final String PASSWORD = "correct horse battery staple";
 
@@ -67,7 +67,7 @@ class SftpLesserServerTest {
         new SftpSettings(
             "127.0.0.1",
             server.getPort(),
-            "somebody",
+            "user",
             "/root",
             new Secret(password),
             null,
@@ -100,8 +100,8 @@ class SftpLesserServerTest {
       driver.createRoot();
       assertThat(driver.shortcomings())
           .containsExactly(
-              "a folder cannot be flushed by SFTP",
-              "the server does not offer statvfs@openssh.com: its room is not known");
+              "SFTP cannot flush directories",
+              "the server does not offer statvfs@openssh.com: capacity is unknown");
       assertThat(driver.space()).isEqualTo(StorageDriver.Space.UNTOLD);
       replace(driver, "x", "first");
       replace(driver, "x", "second");
@@ -134,7 +134,7 @@ class SftpLesserServerTest {
         }
       }
     }
-    // The server hears of it a moment later.
+    // The server notices the disconnects asynchronously.
     assertThat(open.await(10, TimeUnit.SECONDS)).as("both are closed").isTrue();
   }
 }

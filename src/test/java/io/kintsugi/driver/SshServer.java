@@ -10,9 +10,8 @@ import java.time.Duration;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// OpenSSH's server on loopback, from a folder of its own.
+/// Runs OpenSSH on loopback with all its state in one directory.
 public final class SshServer implements AutoCloseable {
-  /// Everything runs as who runs the tests.
   public static final String USER = System.getProperty("user.name");
 
   private final Path directory;
@@ -27,7 +26,7 @@ public final class SshServer implements AutoCloseable {
   public static SshServer start(Path directory) throws Exception {
     Files.createDirectories(directory.resolve("data"));
     if (USER.equals("root")) {
-      // Only root's server separates its privileges, and wants an empty folder for it.
+      // As root, sshd requires its privilege separation directory.
       Files.createDirectories(Path.of("/run/sshd"));
     }
     var server = new SshServer(directory, ServerProcess.freePort());
@@ -63,9 +62,7 @@ public final class SshServer implements AutoCloseable {
     return "[127.0.0.1]:%d %s %s%n".formatted(port, words[0], words[1]);
   }
 
-  /// Starts it again where it was, with another host key.
-  ///
-  /// @param key host, or other
+  /// @param key `host` or `other`
   public void restartAs(String key) throws Exception {
     var file = directory.resolve("sshd_config");
     var lines = Files.readString(file);
@@ -74,7 +71,7 @@ public final class SshServer implements AutoCloseable {
     restart();
   }
 
-  /// Starts it again where it was.
+  /// Starts the server again with the same port and data.
   public void restart() throws Exception {
     process =
         ServerProcess.start(
@@ -95,12 +92,12 @@ public final class SshServer implements AutoCloseable {
     return port;
   }
 
-  /// A file beside the server's: a key, a list of hosts.
+  /// Returns a generated file, such as a key or known_hosts.
   public Path file(String name) {
     return directory.resolve(name);
   }
 
-  /// Where roots may lie.
+  /// Returns the parent directory for origin roots.
   public Path data() {
     return directory.resolve("data");
   }
@@ -160,7 +157,6 @@ public final class SshServer implements AutoCloseable {
         usual.links());
   }
 
-  /// Ends it in the middle of whatever it does.
   public void kill() {
     process().kill();
   }

@@ -5,8 +5,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/// A folder of an SSH server, mounted: what a hung mount is made of, since its process can be
-/// frozen.
+/// An sshfs mount. Freezing its process simulates a hung network mount.
 public final class SshfsMount implements AutoCloseable {
   private final Path point;
   private final ServerProcess process;

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// What dead processes left is swept bit by bit where there is not the time for all (B2).
+/// Tests time-limited sweeps of temporary files (B2).
 class TempFileCleanupTest {
   private static final String NAME = ".kintsugi-0123.part";
 
@@ -35,7 +35,7 @@ class TempFileCleanupTest {
   }
 
   @Test
-  @DisplayName("B2: a sweep that has no time ends well, and comes to each folder another day")
+  @DisplayName("B2: repeated partial sweeps eventually cover every directory")
   void aSweepWithoutTimeComesToEachFolderSomeDay() throws Exception {
     for (int i = 0; i < 4; i++) {
       leave("a/b" + i + "/c");

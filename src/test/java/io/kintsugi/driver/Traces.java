@@ -3,7 +3,7 @@ package io.kintsugi.driver;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 
-/// All that a log could show of an exception.
+/// Renders an exception as it would appear in a log.
 public final class Traces {
   private Traces() {}
 

@@ -20,7 +20,7 @@ class KernelSelectorTest {
   private static Process withoutVectors;
   private static Process withNarrowVectors;
 
-  /// A process takes seconds to choose, so these do it while this one does.
+  /// Selection takes seconds, so all JVMs run it concurrently.
   @BeforeAll
   static void startOthers() throws IOException {
     withNarrowVectors =
@@ -58,7 +58,7 @@ class KernelSelectorTest {
 
   @Test
   void theScalarKernelServesWhereTheVectorModuleIsAbsent() throws Exception {
-    assertThat(said(withoutVectors)).isEqualTo("scalar, scalar, bits right");
+    assertThat(said(withoutVectors)).isEqualTo("scalar, scalar, parity correct");
   }
 
   @Test
@@ -66,7 +66,7 @@ class KernelSelectorTest {
     assertThat(said(withNarrowVectors))
         .startsWith("scalar, ")
         .doesNotContain("512")
-        .endsWith(", bits right");
+        .endsWith(", parity correct");
   }
 
   private static Process freshJvm(String... flags) throws IOException {
@@ -84,8 +84,7 @@ class KernelSelectorTest {
     return said.strip();
   }
 
-  /// A program that says which kernel serves at its start and when the choice is made, and whether
-  /// the bits are right.
+  /// Prints the active kernel before and after selection, and whether its output is correct.
   static final class FreshProcess {
     private FreshProcess() {}
 
@@ -100,11 +99,11 @@ class KernelSelectorTest {
       byte[] parity = Arrays.copyOfRange(shards[7], 64, 4964);
       boolean right = Arrays.equals(parity, SlowCode.parity(6, 1, shards, 64, 4900));
       System.out.println(
-          atStart + ", " + KernelSelector.active() + ", bits " + (right ? "right" : "wrong"));
+          atStart + ", " + KernelSelector.active() + ", parity " + (right ? "correct" : "wrong"));
     }
   }
 
-  /// A kernel that would win every race.
+  /// Does nothing, so it is the fastest kernel but produces wrong output.
   private static final class WrongKernel implements CodingKernel {
     @Override
     public String name() {

@@ -1,7 +1,6 @@
 package io.kintsugi.erasure;
 
-/// The code as its definition reads, bit by bit: the reference that the fast coders are held
-/// against. It shares nothing with them.
+/// A bitwise reference implementation that shares no code with the production kernels.
 final class SlowCode {
   private SlowCode() {}
 

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 
-/// A tree alone, its origins and its catalog played over the bus.
+/// Base class for tests that run the federation verticle against fake origins and a fake catalog.
 public abstract class CareBed {
   public static final Care HEAL = new Care(Care.HEAL, Care.NEVER, 0);
   public static final Care EQUAL = new Care(Care.EQUAL, Care.NEVER, 0);
@@ -43,7 +43,7 @@ public abstract class CareBed {
   public PlayedCare care;
   String deployed = "";
 
-  /// Those whom the tree asks, on a context of their own.
+  /// Hosts the fakes on their own Vert.x context.
   public static final class Neighbours extends VerticleBase {
     public final CompletableFuture<RuntimeEnvironment> env = new CompletableFuture<>();
     final CompletableFuture<PlayedFiles> files = new CompletableFuture<>();
@@ -121,7 +121,7 @@ public abstract class CareBed {
     }
   }
 
-  /// Waits for the end of a reading that was begun now.
+  /// Starts a verification and waits for it to finish.
   public TreeCare verify() {
     ask(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
     until(() -> Objects.requireNonNull(care().verification()).ended() != null);

@@ -54,7 +54,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// B2, F13: the tree alone, its origins and its catalog played over the bus.
+/// Tests listing and reading a tree against fake origins and a fake catalog (B2, F13).
 @Timeout(60)
 class FederationVerticleTest {
   private static final Instant LATER = PlayedFiles.AT.plusSeconds(60);
@@ -164,7 +164,7 @@ class FederationVerticleTest {
   }
 
   @Test
-  @DisplayName("B2: one virtual tree over all origins; duplicates are one entry with all sources")
+  @DisplayName("B2: duplicates are listed as one entry with all sources")
   void duplicatesAreOneEntryWithAllSources() {
     var a = origin("a");
     var b = origin("b");
@@ -186,7 +186,7 @@ class FederationVerticleTest {
   }
 
   @Test
-  @DisplayName("B2: removing one copy shows the next, and removing the last leaves nothing")
+  @DisplayName("B2: a key exists until its last replica is removed")
   void removingOneCopyShowsTheNext() {
     var a = origin("a");
     var b = origin("b");
@@ -202,7 +202,7 @@ class FederationVerticleTest {
   }
 
   @Test
-  @DisplayName("B2: a listing while an origin is silent says that it is not complete, and why")
+  @DisplayName("B2: an incomplete listing names the unreachable origin")
   void aSilentOriginIsNamed() {
     origin("a").put("k", "1");
     var b = origin("b");
@@ -218,7 +218,7 @@ class FederationVerticleTest {
   }
 
   @Test
-  @DisplayName("B2: not found, and could not know, are different answers")
+  @DisplayName("B2: NOT_FOUND and UNAVAILABLE are distinguished")
   void notFoundIsNotUnknown() {
     var a = origin("a");
     var b = origin("b");
@@ -247,7 +247,7 @@ class FederationVerticleTest {
   }
 
   @Test
-  @DisplayName("B5: who is held to be ill but answers is asked, and read from in need")
+  @DisplayName("B5: an unhealthy origin that responds is used as a last resort")
   void anOriginThatAnswersThoughIllIsAsked() {
     for (var id : List.of("a", "b")) {
       origin(id).put("k", "same");
@@ -264,7 +264,7 @@ class FederationVerticleTest {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6})
-  @DisplayName("B2: pages of any length make the same listing, with prefix and delimiter")
+  @DisplayName("B2: listings do not depend on the page size")
   void pagesMakeTheListing(long seed) {
     var random = new Random(seed);
     var all = new TreeSet<>(TreeKeyOrder.INSTANCE);
@@ -314,14 +314,14 @@ class FederationVerticleTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 1000})
-  @DisplayName("B2: where both are kept, a copy that differs has a name of its own, on every page")
+  @DisplayName("B2: keep_both lists conflicting replicas under aliases")
   void bothAreKept(int max) {
     var a = origin("a");
     var b = origin("b");
     a.put("k", "one");
     b.put("k", "other!");
     a.put("k !", "between");
-    a.put("k (from b)", "a file that really bears it");
+    a.put("k (from b)", "a real file");
     a.put("z", "last");
     mount("keep_both", new Source("a", "", 10), new Source("b", "", 20));
     if (max == 1000) {
@@ -329,7 +329,7 @@ class FederationVerticleTest {
           .containsExactly("k", "k !", "k (from b)", "k (from b) (from b)", "z");
     }
     assertThat(get("k")).asString().isEqualTo("one");
-    assertThat(get("k (from b)")).asString().isEqualTo("a file that really bears it");
+    assertThat(get("k (from b)")).asString().isEqualTo("a real file");
     assertThat(get("k (from b) (from b)")).asString().isEqualTo("other!");
     a.files.remove("k (from b)");
     assertThat(walked("", null, max)).containsExactly("k", "k !", "k (from b)", "z");
@@ -348,7 +348,7 @@ class FederationVerticleTest {
 
   @Test
   @DisplayName(
-      "B2, B3: what is the same by hash is read from the nearest: health, priority, latency")
+      "B2, B3: replicas are chosen by health, priority and latency")
   void theNearestIsRead() {
     for (var id : List.of("a", "b", "c")) {
       origin(id).put("k", "same");
@@ -362,7 +362,7 @@ class FederationVerticleTest {
   }
 
   @Test
-  @DisplayName("B6: a read goes on elsewhere at the very byte, if both are the same by hash")
+  @DisplayName("B6: a read fails over to an identical replica at the same offset")
   void aReadGoesOnElsewhere() {
     var bytes = random(1, 1_000_000);
     origin("a").put("k", bytes, PlayedFiles.AT);
@@ -380,7 +380,7 @@ class FederationVerticleTest {
 
   @ParameterizedTest
   @CsvSource({"0, 999999, 300000", "100000, 799999, 300000", "0, 999999, 1000000", "7, 7, 1"})
-  @DisplayName("B6: a read goes on from a copy nobody has hashed if it has what was given out")
+  @DisplayName("B6: a read fails over to an unverified replica with a matching prefix")
   void aReadGoesOnFromACopyThatProvesToBeTheSame(long first, long last, long breaksAfter) {
     var bytes = random(6, 1_000_000);
     for (var id : List.of("a", "b", "c", "d")) {
@@ -388,7 +388,7 @@ class FederationVerticleTest {
       place.put("k", bytes, PlayedFiles.AT);
       place.hashing = Promise.<Void>promise().future();
     }
-    // One that differs in its first part, and one that dies while it is compared.
+    // Replica b has a different prefix, and c fails during the comparison.
     played.place("b").put("k", random(7, 1_000_000), PlayedFiles.AT);
     played.place("c").breaksAfter = Math.min(breaksAfter, 200_000);
     played.place("a").breaksAfter = breaksAfter;
@@ -404,7 +404,7 @@ class FederationVerticleTest {
   }
 
   @Test
-  @DisplayName("B6: a copy with other bytes than were given out does not go on")
+  @DisplayName("B6: failover rejects a replica with a different prefix")
   void aCopyWithOtherBytesDoesNotGoOn() {
     var bytes = random(8, 1_000_000);
     var other = bytes.clone();
@@ -416,12 +416,12 @@ class FederationVerticleTest {
     played.place("b").put("k", other, PlayedFiles.AT);
     played.place("a").breaksAfter = 300_000;
     mount("priority", new Source("a", "", 10), new Source("b", "", 20));
-    assertFails(FailureCode.UNAVAILABLE, () -> get("k"), "the wire broke");
+    assertFails(FailureCode.UNAVAILABLE, () -> get("k"), "connection reset");
     assertThat(played.reads).containsExactly("a 0", "b 0");
   }
 
   @Test
-  @DisplayName("B6: what is not known to be the same is never spliced: the read breaks off")
+  @DisplayName("B6: differing replicas are never spliced")
   void whatIsNotKnownToBeTheSameIsNeverSpliced() {
     var bytes = random(2, 1_000_000);
     var a = origin("a");
@@ -429,7 +429,7 @@ class FederationVerticleTest {
     origin("b").put("k", random(3, 900_000), LATER);
     a.breaksAfter = 300_000;
     mount("priority", new Source("a", "", 10), new Source("b", "", 20));
-    assertFails(FailureCode.UNAVAILABLE, () -> get("k"), "the wire broke");
+    assertFails(FailureCode.UNAVAILABLE, () -> get("k"), "connection reset");
     assertThat(played.reads).containsExactly("a 0");
   }
 
@@ -448,7 +448,7 @@ class FederationVerticleTest {
   }
 
   @Test
-  @DisplayName("B6: a copy that falls silent is given up for one that is the same")
+  @DisplayName("B6: a stalled read fails over")
   void aCopyThatFallsSilentIsGivenUp() {
     for (var id : List.of("a", "b")) {
       origin(id).put("k", "same");
@@ -463,7 +463,7 @@ class FederationVerticleTest {
   }
 
   @Test
-  @DisplayName("B6: where all copies are slow, the first is asked once more and waited for")
+  @DisplayName("B6: the first replica is retried when all stall")
   void slowCopiesAreBetterThanNone() {
     for (var id : List.of("a", "b")) {
       origin(id).put("k", "same");
@@ -478,7 +478,7 @@ class FederationVerticleTest {
   }
 
   @Test
-  @DisplayName("B6: a copy that was given up for its silence goes on when the others have failed")
+  @DisplayName("B6: a stalled replica is retried after the others fail")
   void whoWasOnlySilentGoesOn() {
     var bytes = random(5, 1_000_000);
     for (var id : List.of("a", "b")) {
@@ -495,7 +495,7 @@ class FederationVerticleTest {
 
   @Test
   @DisplayName(
-      "B2: what lies twice is read in the background until it is known whether it is the same")
+      "B2: duplicates are hashed in the background")
   void whatLiesTwiceIsHashed() {
     origin("a").put("k", new byte[] {1, 2}, PlayedFiles.AT);
     origin("b").put("k", new byte[] {1, 2}, LATER);
@@ -546,7 +546,7 @@ class FederationVerticleTest {
             ask(
                 TreeContract.PUT_TREE,
                 new PutTree("b-2", List.of(new Source("x", "", 1)), "priority", null)),
-        "no origin x");
+        "role files, not x");
     ask(TreeContract.DELETE_TREE, new DeleteTree("b-1"));
     assertFails(FailureCode.NOT_FOUND, () -> list("", null, null, 1), "b-1");
   }
@@ -559,14 +559,14 @@ class FederationVerticleTest {
 
   @Test
   @DisplayName(
-      "B7: while nobody can tell, a tree is as it was last seen, and what was read is served")
+      "B7: cached metadata and content are served during an outage")
   void whileNobodyCanTellItIsAsItWasLastSeen(@TempDir Path directory) {
     var cache = new JsonObject().put("folder", directory.toString()).put("mode", "all");
     vertx.deployVerticle(new CacheVerticle(), new DeploymentOptions().setConfig(cache)).await();
     var bytes = random(5, 300_000);
     var a = origin("a");
     a.put("dir/k", bytes, PlayedFiles.AT);
-    a.put("l", "nobody read it");
+    a.put("l", "never read");
     mount("priority", new Source("a", "", 10));
     assertThat(get("dir/k")).isEqualTo(bytes);
     assertThat(list("", "/", null, 10).asOf()).isNull();

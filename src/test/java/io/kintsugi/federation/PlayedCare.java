@@ -31,21 +31,19 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
-/// What a tree's care asks of its neighbours beside files, played over the bus: the catalog, and
-/// origins that make copies equal.
+/// Fakes the catalog's verification calls and the origins' file synchronization.
 public final class PlayedCare {
   final Map<String, Verification> verifications = new ConcurrentHashMap<>();
   public final List<RefreshFile> refreshes = new CopyOnWriteArrayList<>();
   public final List<RotFound> rots = new CopyOnWriteArrayList<>();
   public final List<CopyMended> mended = new CopyOnWriteArrayList<>();
 
-  /// Paths that no copy can be brought to, and why.
   public final Map<String, KintsugiException> refused = new ConcurrentHashMap<>();
 
-  /// Copies are brought only once this is done.
+  /// Synchronization blocks until this future completes.
   public volatile Future<Void> bringing = Future.succeededFuture();
 
-  /// What is brought instead of what should be; null: what should be.
+  /// If set, written instead of the donor's content.
   volatile @Nullable String wrong;
 
   private final RuntimeEnvironment env;
@@ -105,7 +103,6 @@ public final class PlayedCare {
     return record;
   }
 
-  /// An origin that makes its copies equal to others'.
   void mirrors(String id) {
     env.bus()
         .handle(

@@ -45,12 +45,10 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/// The neighbours of the tree, played over the bus: origins with files in memory that can be made
-/// ill in several ways, and the catalog.
+/// In-memory file origins with fault injection, and the catalog's tree and file records.
 public final class PlayedFiles {
   public static final Instant AT = Instant.parse("2026-01-01T00:00:00.000000001Z");
 
-  /// A file of a played origin.
   record Played(Buffer content, Instant modified) {
     byte[] bytes() {
       return content.getBytes();
@@ -61,40 +59,37 @@ public final class PlayedFiles {
     }
   }
 
-  /// One played origin.
   public static final class Place {
     public final Map<String, Played> files = new ConcurrentSkipListMap<>(TreeKeyOrder.INSTANCE);
     volatile String health = "healthy";
     volatile int failures;
     volatile double latencyMillis = 1;
 
-    /// What every question about files fails with; null: it answers.
+    /// If set, every request fails with it.
     volatile @Nullable KintsugiException failing;
 
-    /// What the question whether it has a file fails with; null: it answers.
+    /// If set, only lookups fail with it.
     volatile @Nullable KintsugiException silent;
 
-    /// A stream breaks off after so many bytes; negative: it does not.
+    /// Negative to disable.
     volatile long breaksAfter = -1;
 
     volatile KintsugiException breaksWith =
-        KintsugiException.of(FailureCode.UNAVAILABLE, "the wire broke");
+        KintsugiException.of(FailureCode.UNAVAILABLE, "connection reset");
 
-    /// So many reads to come send some bytes, and then nothing more.
+    /// The number of upcoming reads that stop sending after `bytesBeforeStall`.
     final AtomicInteger silences = new AtomicInteger();
 
     volatile int bytesBeforeSilence;
 
-    /// Folders, with `/` at their end, and files that cannot be looked at, and why.
+    /// Error messages by path. Directory paths end in `/`.
     public final Map<String, String> unread = new ConcurrentSkipListMap<>(TreeKeyOrder.INSTANCE);
 
-    /// Folders that are not there, though a tree may lie over them.
     public final Set<String> gone = ConcurrentHashMap.newKeySet();
 
-    /// Files are read only once this is done.
+    /// Hashing blocks until this future completes.
     public volatile Future<Void> hashing = Future.succeededFuture();
 
-    /// How often it was asked for each file.
     final Map<String, Integer> found = new ConcurrentHashMap<>();
 
     @Nullable String unread(String path) {
@@ -125,16 +120,12 @@ public final class PlayedFiles {
   public final List<String> hashed = new CopyOnWriteArrayList<>();
   final List<ListFiles> listings = new CopyOnWriteArrayList<>();
 
-  /// How far whoever reads has come in the file.
   final AtomicLong taken = new AtomicLong();
 
-  /// What the catalog fails with when it is asked for what is known of files, or to keep it; null:
-  /// it does not.
   public volatile @Nullable KintsugiException noFinding;
 
   public volatile @Nullable KintsugiException noSaving;
 
-  /// Names of trees to whose keys something was done that has not arrived everywhere.
   volatile Supplier<List<String>> withDeeds = List::of;
 
   private final AtomicLong versions = new AtomicLong();
@@ -218,7 +209,6 @@ public final class PlayedFiles {
     return record;
   }
 
-  /// What a catalog would know once everything was read.
   void know(String origin, String path) {
     var file = Objects.requireNonNull(place(origin).files.get(path));
     save(new SaveFileRecord(origin, path, file.stamp(), sha256(file.bytes())));
@@ -394,7 +384,7 @@ public final class PlayedFiles {
     return new FoundFile(file.stamp());
   }
 
-  /// After what was written has been taken: an abort overtakes what waits.
+  /// Waits for the reader, because an abort would overtake buffered data.
   private void breakOff(Place place, ByteStreamSink sink, long end) {
     env.after(
         java.time.Duration.ofMillis(50),

@@ -30,17 +30,15 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
-/// What the neighbours of the tree do when files are written, played over the bus: origins that
-/// take drafts, and the catalog with its deeds.
+/// Fakes staged file writes on origins and the catalog's write intents.
 final class PlayedWrites {
-  /// How one origin is to fail.
+  /// The failures to inject on one origin, by operation.
   static final class Faults {
     volatile @Nullable KintsugiException begin;
     volatile @Nullable KintsugiException seal;
     volatile @Nullable KintsugiException publish;
     volatile @Nullable KintsugiException remove;
 
-    /// What whoever looks for files there is told once a draft is sealed.
     volatile @Nullable KintsugiException silentOnceSealed;
   }
 
@@ -50,10 +48,9 @@ final class PlayedWrites {
   final Map<String, Faults> faults = new ConcurrentHashMap<>();
   final Map<String, Deed> deeds = new ConcurrentHashMap<>();
 
-  /// What was kept aside, behind the name of its origin.
+  /// Entries of the form `<origin> <content>`.
   final List<String> kept = new CopyOnWriteArrayList<>();
 
-  /// What is said instead of what was done to keys; null: that.
   volatile @Nullable KintsugiException catalogAway;
 
   private final Map<String, Draft> drafts = new ConcurrentHashMap<>();

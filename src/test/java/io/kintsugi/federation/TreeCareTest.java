@@ -25,14 +25,13 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/// Copies in trees that are verified, mended and kept equal (B2, B10): the tree alone, its origins
-/// and its catalog played over the bus.
+/// Tests verification, healing and mirroring of trees against fakes (B2, B10).
 @Timeout(60)
 class TreeCareTest extends CareBed {
   private static final Instant LATER = PlayedFiles.AT.plusSeconds(60);
 
   @Test
-  @DisplayName("B2: all files are read, and what was read is known; no error forgets any of it")
+  @DisplayName("B2: verification hashes every file and keeps its records during an outage")
   void allFilesAreRead() {
     var a = origin("a");
     for (int i = 0; i < 450; i++) {
@@ -59,7 +58,7 @@ class TreeCareTest extends CareBed {
   }
 
   @Test
-  @DisplayName("B2: the next life goes on from where the last one was")
+  @DisplayName("B2: verification resumes from its checkpoint")
   void theNextLifeGoesOn() {
     var a = origin("a");
     for (int i = 0; i < 9; i++) {
@@ -80,7 +79,7 @@ class TreeCareTest extends CareBed {
   }
 
   @Test
-  @DisplayName("B2: rot is told once, and a component degraded, where nothing is to be mended")
+  @DisplayName("B2: corruption is reported once when healing is off")
   void rotIsTold() {
     origin("a").put("k", "right");
     origin("b").put("k", "right");
@@ -92,12 +91,12 @@ class TreeCareTest extends CareBed {
     until(() ->
         "a found".equals(states(care()).getFirst())
             && care().damages().getFirst().reason() != null);
-    assertThat(care().damages().getFirst().reason()).contains("mirror of b-1 is off");
+    assertThat(care().damages().getFirst().reason()).contains("Healing is disabled for b-1");
     verify();
     assertThat(care.rots).hasSize(1);
     assertThat(care.refreshes).isEmpty();
     assertThat(relation("k", "a")).isEqualTo(Copy.ROTTEN);
-    assertThat(complaint()).contains("1 rotten", "a:k");
+    assertThat(complaint()).contains("1 corrupt", "a:k");
     files.place("a").put("k", "right");
     verify();
     until(() -> care().damages().isEmpty());
@@ -105,7 +104,7 @@ class TreeCareTest extends CareBed {
   }
 
   @Test
-  @DisplayName("B2, B10: rot is mended from a copy that was read just before, and kept aside")
+  @DisplayName("B2, B10: a corrupt replica is backed up and healed from a verified donor")
   void rotIsMended() {
     origin("a").put("k", "right");
     origin("b").put("k", "right");
@@ -136,7 +135,7 @@ class TreeCareTest extends CareBed {
   }
 
   @Test
-  @DisplayName("B2: the only copy, or one whose others have other bytes, is told as unmendable")
+  @DisplayName("B2: corruption without a donor is unrecoverable")
   void whatNobodyHasIsUnmendable() {
     origin("a").put("only", "right");
     files.place("a").put("k", "right");
@@ -148,12 +147,12 @@ class TreeCareTest extends CareBed {
     verify();
     until(() -> states(care()).equals(List.of("a unmendable", "a unmendable")));
     assertThat(care.refreshes).isEmpty();
-    assertThat(complaint()).contains("2 rotten", "unmendable");
+    assertThat(complaint()).contains("2 corrupt", "unmendable");
     assertThat(text("a", "k")).isEqualTo("wrong");
   }
 
   @Test
-  @DisplayName("B2: rot waits for an origin that is silent, and nothing is said to be lost")
+  @DisplayName("B2: healing waits for an unreachable origin")
   void rotWaitsForASilentOrigin() {
     origin("a").put("k", "right");
     var b = origin("b");
@@ -171,7 +170,7 @@ class TreeCareTest extends CareBed {
   }
 
   @Test
-  @DisplayName("G2: what was brought is read before it counts, and told if it is wrong again")
+  @DisplayName("G2: a healed replica is read back")
   void whatWasBroughtIsRead() {
     origin("a").put("k", "right");
     origin("b").put("k", "right");
@@ -189,7 +188,7 @@ class TreeCareTest extends CareBed {
   }
 
   @Test
-  @DisplayName("B10: copies that lack or differ become equal to the one that is shown")
+  @DisplayName("B10: mirroring synchronizes missing and differing replicas")
   void copiesAreKeptEqual() {
     var a = origin("a");
     var b = origin("b");
@@ -198,7 +197,7 @@ class TreeCareTest extends CareBed {
     a.put("new", "only on a");
     a.put("old", "the newest text".getBytes(UTF_8), LATER);
     b.put("old", "older");
-    b.put("wrong", "somebody wrote here".getBytes(UTF_8), LATER);
+    b.put("wrong", "an external change".getBytes(UTF_8), LATER);
     a.put("wrong", "preferred");
     mount(EQUAL, new Source("a", "", 10), new Source("b", "", 20), new Source("c", "p", 30));
     until(() -> {
@@ -230,7 +229,7 @@ class TreeCareTest extends CareBed {
   }
 
   @Test
-  @DisplayName("B10: while an origin is silent no copy is said to be missing")
+  @DisplayName("B10: mirroring pauses while an origin is unreachable")
   void nothingIsMadeEqualWhileAnOriginIsSilent() {
     origin("a").put("k", "text");
     var b = origin("b");

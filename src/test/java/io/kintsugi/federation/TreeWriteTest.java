@@ -43,7 +43,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/// B2, F2, F13: writing to a tree, its origins and its catalog played over the bus.
+/// Tests writes and deletes in a tree against fake origins and a fake catalog (B2, F2, F13).
 @Timeout(60)
 class TreeWriteTest {
   private final KintsugiException away = KintsugiException.of(FailureCode.UNAVAILABLE, "unplugged");
@@ -118,7 +118,7 @@ class TreeWriteTest {
   }
 
   @Test
-  @DisplayName("F6: a file that its client gave up does not take the place of a newer one later")
+  @DisplayName("F6: an abandoned upload does not replace a newer file")
   void whatNobodyWaitsForIsNotPublished() {
     put("k", "new");
     assertThatThrownBy(() ->
@@ -132,7 +132,7 @@ class TreeWriteTest {
               env.bus().publish(ObjectContract.PUT_FORSAKEN, forsaken);
               return stored;
             }))
-        .hasMessageContaining("nobody waits");
+        .hasMessageContaining("abandoned");
     assertThat(at("a", "k")).isEqualTo("new");
   }
 
@@ -167,7 +167,6 @@ class TreeWriteTest {
         .toList();
   }
 
-  /// Nobody can tell how it is now, which is said.
   private void assertLastSeen(String key, String... copies) {
     assertThat(shown(key)).containsExactly(copies);
     var found = ask(TreeContract.FIND_ENTRY, new FindEntry("t", key));
@@ -216,12 +215,12 @@ class TreeWriteTest {
     EntryChanged heard;
     do {
       heard = changes.poll(30, TimeUnit.SECONDS);
-      assertThat(heard).as("nothing was " + change).isNotNull();
+      assertThat(heard).as("change event " + change).isNotNull();
     } while (!heard.change().equals(change));
   }
 
   @Test
-  @DisplayName("C3: a file goes to as many origins as the tree wants, the preferred ones first")
+  @DisplayName("C3: a file is replicated to the preferred origins")
   void aFileGoesToAsManyOriginsAsWanted() throws Exception {
     var bytes = new byte[3_000_000];
     new Random(1).nextBytes(bytes);
@@ -242,7 +241,7 @@ class TreeWriteTest {
 
   @Test
   @DisplayName(
-      "an overwritten key leaves no older copy anywhere, though more have it than are wanted")
+      "an overwrite replaces all replicas, even beyond the replication factor")
   void everyOldCopyIsWrittenOver() {
     files.place("a").put("k", "old");
     files.place("b").put("in/k", "old");
@@ -260,7 +259,7 @@ class TreeWriteTest {
 
   @Test
   @DisplayName(
-      "RF 2 never silently becomes 1: with too few origins nothing is written, and why is told")
+      "a write fails if the replication factor cannot be met")
   void withTooFewOriginsNothingIsWritten() {
     unplug("a");
     faults("b").begin = full;
@@ -273,7 +272,7 @@ class TreeWriteTest {
 
   @Test
   @DisplayName(
-      "an origin that fails while it is written gives way if enough others hold everything")
+      "a failing origin is dropped if enough others remain")
   void whatFailsOnTheWayIsLeftOut() {
     files.place("a").put("k", "old");
     files.place("b").put("in/k", "old");
@@ -283,7 +282,7 @@ class TreeWriteTest {
     assertThat(stored.copies()).isEqualTo(2);
     assertThat(stored.pending()).extracting(TreeContract.Silent::originId).containsExactly("c");
     assertThat(shown("k"))
-        .as("the old copy is there, and not shown")
+        .as("the stale replica is hidden")
         .containsExactly("a chosen", "b same");
     assertThat(at("c", "k")).isEqualTo("old");
     assertThat(writes.deeds.get("k"))
@@ -291,7 +290,7 @@ class TreeWriteTest {
   }
 
   @Test
-  @DisplayName("one that falls silent between its draft and the publishing gets nothing")
+  @DisplayName("an origin that becomes unreachable before publishing is skipped")
   void whoFallsSilentBeforePublishingGetsNothing() {
     for (var where : List.of("a k", "b in/k", "c k")) {
       files.place(where.substring(0, 1)).put(where.substring(2), "old");
@@ -300,7 +299,7 @@ class TreeWriteTest {
     var stored = put("k", "new");
     assertThat(stored.copies()).isEqualTo(2);
     assertThat(stored.pending()).extracting(TreeContract.Silent::originId).containsExactly("b");
-    assertThat(at("b", "in/k")).as("what is there is brought up to date later").isEqualTo("old");
+    assertThat(at("b", "in/k")).as("updated later by replay").isEqualTo("old");
     faults("a").silentOnceSealed = lost;
     assertFails(FailureCode.UNAVAILABLE, () -> put("k", "newer"), "nothing was written");
     assertThat(at("c", "k")).isEqualTo("new");
@@ -308,43 +307,43 @@ class TreeWriteTest {
   }
 
   @Test
-  @DisplayName("a new key that too few take in the last step is taken back")
+  @DisplayName("a partly published new key is rolled back")
   void aNewKeyIsTakenBack() {
     faults("b").publish = full;
-    assertFails(FailureCode.UNAVAILABLE, () -> put("k", "new"), "taken back", "no space left");
+    assertFails(FailureCode.UNAVAILABLE, () -> put("k", "new"), "rolled back", "no space left");
     assertThat(at("a", "k")).isNull();
     assertThat(writes.deeds).isEmpty();
     assertThat(listed()).isEmpty();
   }
 
   @Test
-  @DisplayName("of an old key that too few take in the last step the new content stands, alone")
+  @DisplayName("a partly published overwrite is rolled forward")
   void anOldKeyGoesOn() {
     files.place("a").put("k", "old");
     files.place("b").put("in/k", "old");
     faults("b").publish = lost;
-    assertFails(FailureCode.UNAVAILABLE, () -> put("k", "new"), "the new content stands on 1");
+    assertFails(FailureCode.UNAVAILABLE, () -> put("k", "new"), "the new content was published on 1");
     assertThat(shown("k")).containsExactly("a chosen");
     unplug("a");
     assertLastSeen("k", "a chosen");
   }
 
   @Test
-  @DisplayName("if nobody knows whether a copy stands, what is shown waits for who can tell")
+  @DisplayName("an unknown publish outcome is not guessed")
   void anUnknownOutcomeIsNotGuessed() {
     files.place("a").put("k", "old");
     files.place("b").put("in/k", "old");
     faults("a").publish = lost;
     faults("b").publish = lost;
     assertFails(FailureCode.UNAVAILABLE, () -> put("k", "new"), "not known yet");
-    assertThat(shown("k")).as("all told, and nothing new is there").hasSize(2);
+    assertThat(shown("k")).as("all origins still report the old file").hasSize(2);
     unplug("b");
     assertLastSeen("k", "a chosen", "b unverified");
   }
 
   @Test
   @DisplayName(
-      "an origin that was away gets what was written meanwhile, and its old copy is never shown")
+      "a recovered origin receives the writes it missed")
   void anOriginThatWasAwayCatchesUp() throws Exception {
     files.place("c").put("k", "old");
     unplug("c");
@@ -359,7 +358,7 @@ class TreeWriteTest {
   }
 
   @Test
-  @DisplayName("what is brought comes from any copy that has it, and bears that copy's time")
+  @DisplayName("replay tries every donor and preserves its modification time")
   void everyLaterCopyIsTried() throws Exception {
     files.place("c").put("k", "old");
     unplug("c");
@@ -375,7 +374,7 @@ class TreeWriteTest {
   }
 
   @Test
-  @DisplayName("deletes hold until they have arrived, though the tree takes no writes any more")
+  @DisplayName("pending deletes survive making the tree read-only")
   void deedsOutliveThatTheTreeTakesWrites() throws Exception {
     for (var where : List.of("a", "c")) {
       files.place(where).put("k", "old");
@@ -396,32 +395,32 @@ class TreeWriteTest {
     plugIn("c");
     awaitChange(EntryChanged.SETTLED);
     assertThat(at("c", "k")).isNull();
-    // Nothing is left to be known.
+    // With no intents left, the tree is readable without the catalog.
     ask(TreeContract.PUT_TREE, tree("t", false));
     writes.catalogAway = lost;
     assertThat(listed()).isEmpty();
   }
 
   @Test
-  @DisplayName("of trees over the same folders one alone may change files; others may show them")
+  @DisplayName("only one of several overlapping trees may modify files")
   void noTwoTreesChangeTheSameFiles() {
     var inner = List.of(new Source("b", "in/deeper", 1));
     assertFails(
         FailureCode.CONFLICT,
         () -> ask(TreeContract.PUT_TREE, new PutTree("u", inner, "priority", null, true, 1)),
-        "the tree t changes the files in b:in/deeper already",
+        "Tree t already modifies the files in b:in/deeper",
         "tree-overlap",
         "hint");
     ask(TreeContract.PUT_TREE, new PutTree("u", inner, "priority", null));
     ask(TreeContract.PUT_TREE, tree("t", true));
     ask(TreeContract.PUT_TREE, tree("t", false));
     ask(TreeContract.PUT_TREE, new PutTree("u", inner, "priority", null, true, 1));
-    assertFails(FailureCode.CONFLICT, () -> ask(TreeContract.PUT_TREE, tree("t", true)), "tree u");
+    assertFails(FailureCode.CONFLICT, () -> ask(TreeContract.PUT_TREE, tree("t", true)), "Tree u");
   }
 
   @Test
   @DisplayName(
-      "a tree that writes has no folder within another one, by whichever origin it is named")
+      "a writable tree rejects sources nested across origins")
   void noFolderOfATreeLiesWithinAnother() {
     files.add("b/in/deep");
     var nested = List.of(new Source("b", "in", 1), new Source("b/in/deep", "", 2));
@@ -429,13 +428,13 @@ class TreeWriteTest {
         FailureCode.VALIDATION_ERROR,
         () -> ask(TreeContract.PUT_TREE, new PutTree("u", nested, "priority", null, true, 2)),
         "sources[1]",
-        "lies within another source");
+        "is nested in another source");
     ask(TreeContract.PUT_TREE, new PutTree("u", nested, "priority", null));
   }
 
   @Test
   @DisplayName(
-      "deletes do not resurrect: a copy on an origin that was away is removed when it is back")
+      "a deleted key does not reappear when an origin recovers")
   void aDeletedKeyStaysDeleted() throws Exception {
     for (var where : List.of("a", "c")) {
       files.place(where).put("k", "old");
@@ -444,10 +443,10 @@ class TreeWriteTest {
     assertThat(delete("k").existed()).isTrue();
     assertThat(at("a", "k")).isNull();
     assertFails(
-        FailureCode.NOT_FOUND, () -> ask(TreeContract.FIND_ENTRY, new FindEntry("t", "k")), "no k");
+        FailureCode.NOT_FOUND, () -> ask(TreeContract.FIND_ENTRY, new FindEntry("t", "k")), "Key k not found");
     files.place("c").failing = null;
     files.place("c").health = "degraded";
-    assertThat(listed()).as("back, and not told of yet").isEmpty();
+    assertThat(listed()).as("before the recovery event").isEmpty();
     plugIn("c");
     awaitChange(EntryChanged.SETTLED);
     assertThat(at("c", "k")).isNull();
@@ -455,7 +454,7 @@ class TreeWriteTest {
   }
 
   @Test
-  @DisplayName("a file that somebody wrote while its origin was away is kept and shown")
+  @DisplayName("a file written externally during an outage is kept")
   void aNewFileOfOthersIsKept() throws Exception {
     files.place("a").put("k", "old");
     files.place("c").put("k", "old");
@@ -469,7 +468,7 @@ class TreeWriteTest {
   }
 
   @Test
-  @DisplayName("a tombstone does not outlive a writing of the same key")
+  @DisplayName("a write replaces a tombstone")
   void aDeletedKeyCanBeWrittenAnew() {
     files.place("c").put("k", "old");
     unplug("c");
@@ -498,14 +497,14 @@ class TreeWriteTest {
   @Test
   void keysThatNoFileCanBearAreRefused() {
     for (var key : List.of("../x", "a//b", "a/", "/a", "a/./b", "x".repeat(300))) {
-      assertFails(FailureCode.INVALID_REQUEST, () -> put(key, "new"), "no file can bear");
+      assertFails(FailureCode.INVALID_REQUEST, () -> put(key, "new"), "not a valid file path");
       assertThat(delete(key).existed()).isFalse();
     }
   }
 
   @Test
   @DisplayName(
-      "a tree that does not say so takes no writes, and stays readable without its catalog")
+      "a read-only tree rejects writes and deletes")
   void aTreeIsReadOnlyUnlessItSaysSo() {
     files.place("a").put("k", "old");
     ask(

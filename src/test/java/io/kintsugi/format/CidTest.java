@@ -13,8 +13,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// C4: blocks are addressed by what they are. The texts are those of the multiformats and IPFS
-/// specifications, and of other programs for the same bytes.
+/// C4: blocks are content-addressed. The vectors come from the multiformats and IPFS specifications
+/// and from other implementations.
 class CidTest {
   private static final String NOTHING =
       "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku";
@@ -25,7 +25,7 @@ class CidTest {
     "hello, bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq",
     "hello world, bafkreifzjut3te2nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e"
   })
-  @DisplayName("C4: a block has the CID that everybody else gives it")
+  @DisplayName("C4: CIDs match those of other implementations")
   void aBlockHasTheNameThatEverybodyGivesIt(String content, String cid) {
     var named = Cid.of(ByteBuffer.wrap(content.getBytes(UTF_8)));
     assertThat(named.text()).isEqualTo(cid).hasSize(59);
@@ -33,9 +33,9 @@ class CidTest {
   }
 
   @Test
-  @DisplayName("C4: the same CID in another base is the same block")
+  @DisplayName("C4: all supported bases parse to the same CID")
   void theSameNameIsReadInOtherBases() {
-    // The example of the CID specification: zb2rhe5P4gXftAwvA4eXQ5HJwsER2owDyS9sKaQRRVQPn93bA.
+    // The example from the CID specification.
     var cid = Cid.parse("zb2rhe5P4gXftAwvA4eXQ5HJwsER2owDyS9sKaQRRVQPn93bA");
     assertThat(cid.sha256())
         .isEqualTo("6e6ff7950a36187a801613426e858dce686cd7d7e3c0fc42ee0330072d245c95");
@@ -71,10 +71,10 @@ class CidTest {
         "b | looks like",
         "'' | looks like",
         "hello | base32",
-        "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyk | cut short",
+        "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyk | truncated",
         "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvykuaaaaaaaa | SHA-256",
-        "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvykv | cut short",
-        "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyK1 | letter",
+        "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvykv | truncated",
+        "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyK1 | invalid character",
         "f0155122E | mixes"
       })
   void whatIsNoNameOfABlockIsRefused(String text, String why) {

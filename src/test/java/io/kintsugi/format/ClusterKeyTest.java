@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 final class ClusterKeyTest {
   private static final byte[] TEXT = "some bytes".getBytes(StandardCharsets.UTF_8);
 
-  /// RFC 5869 by its two HMAC steps, beside the JDK's own HKDF.
+  /// Implements RFC 5869 independently of the JDK's HKDF.
   private static byte[] hkdf(byte[] secret, String info) throws GeneralSecurityException {
     var extracted = hmac(new byte[32], secret);
     var block = Samples.concat(info.getBytes(StandardCharsets.US_ASCII), new byte[] {1});

@@ -6,7 +6,6 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/// The kinds of text that the format takes.
 class FormatStringsTest {
   @Test
   void ofAllCharactersSixteenAreDigits() {

@@ -14,8 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/// Shards that were written once and must be read for ever. A change here is a change of the
-/// format: there is none without a new number.
+/// Pins the storage format to committed files. Changing them requires a new format version.
 final class GoldenShardTest {
   @ParameterizedTest
   @CsvSource({
@@ -49,8 +48,7 @@ final class GoldenShardTest {
     assertThat(marker.encode(Samples.KEY)).isEqualTo(golden);
   }
 
-  /// The parity of these shards comes from the matrix as it is defined: ones in the first row and
-  /// column.
+  /// The reference parity is computed from the matrix definition, which this test checks.
   @Test
   void theMatrixHasOnesInItsFirstRowAndColumn() {
     for (int k : List.of(2, 6, 16)) {

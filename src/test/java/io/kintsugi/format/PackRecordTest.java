@@ -7,7 +7,6 @@ import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/// Names of packs and the arithmetic of what lies in them.
 class PackRecordTest {
   private static final WriteId ID = new WriteId(0x0123456789abcdefL, 7);
   private static final ShardHeader HEADER =

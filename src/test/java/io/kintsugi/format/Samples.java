@@ -11,7 +11,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 
-/// Whole shards, built from the format's parts the slow and obvious way.
+/// Builds complete shard files with a simple reference implementation.
 final class Samples {
   static final ClusterKey KEY =
       ClusterKey.parse("000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f");
@@ -23,7 +23,7 @@ final class Samples {
 
   private Samples() {}
 
-  /// Bytes without a pattern that a cell or a stripe could repeat.
+  /// Returns deterministic pseudo-random bytes that do not repeat across cells or stripes.
   static byte[] data(int length) {
     var bytes = new byte[length];
     long state = 0x9E3779B97F4A7C15L;
@@ -50,7 +50,7 @@ final class Samples {
         geometry);
   }
 
-  /// The files of all shards of an object of one segment.
+  /// Returns all shard files of a single-segment object.
   static List<byte[]> files(WriteId writeId, ErasureGeometry geometry, byte[] data) {
     return files(draft(writeId, geometry, data.length), data, KEY);
   }

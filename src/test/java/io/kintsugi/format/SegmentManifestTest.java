@@ -71,7 +71,7 @@ final class SegmentManifestTest {
                 + "\"]}");
   }
 
-  /// What is not known before the data, or differs between segments, does not change the length.
+  /// Digests and per-segment values must not affect the length.
   @Test
   void itsLengthIsKnownBeforeTheData() throws CanonicalJsonReader.Malformed {
     var upload = new Upload("u".repeat(36), 10_000);
@@ -125,7 +125,7 @@ final class SegmentManifestTest {
         .contains("\"key\":\"\\b\\t\\n\\f\\r\\\"\\\\/\\u0001\\u001f\u007fé\"");
   }
 
-  /// By bytes U+FF5E comes before U+1F600; by UTF-16 units it would come after.
+  /// U+FF5E sorts before U+1F600 in UTF-8, but after it in UTF-16.
   @Test
   void sortsMetadataByByte() {
     var manifest = sealed(draft("k", Attributes.of(null, Map.of(), Map.of("😀", "2", "～", "1"))));
@@ -173,7 +173,7 @@ final class SegmentManifestTest {
     String changed = sound.replace(part, other == null ? "" : other);
     assertThat(changed).isNotEqualTo(sound);
     assertThatThrownBy(() -> read(changed)).isInstanceOf(CanonicalJsonReader.Malformed.class);
-    // The same with the length kept, as far as the padding goes.
+    // Repeat with the padding adjusted to preserve the original length.
     String kept = changed.stripTrailing();
     String padded = kept + " ".repeat(Math.max(0, sound.length() - kept.length()));
     assertThatThrownBy(() -> read(padded)).isInstanceOf(CanonicalJsonReader.Malformed.class);

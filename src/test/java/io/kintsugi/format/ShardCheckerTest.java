@@ -19,7 +19,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// What is judged of a shard by the bytes of its file alone.
 final class ShardCheckerTest {
   private static final ErasureGeometry COPIES = new ErasureGeometry(1, 2);
   private static final ErasureGeometry WIDE = new ErasureGeometry(2, 1);
@@ -90,8 +89,7 @@ final class ShardCheckerTest {
     return wants;
   }
 
-  /// Every byte, each in one bit; that no other bit passes is shown for header, block and footer by
-  /// themselves.
+  /// Flips one bit per byte. The header, block and footer tests cover every bit.
   @Test
   void deepFindsAFlippedBitInEveryByte() {
     for (int at = 0; at < SMALL.length; at++) {
@@ -103,7 +101,6 @@ final class ShardCheckerTest {
     }
   }
 
-  /// The same, when nothing but the name is known.
   @Test
   void deepFindsEveryChangedByteWithoutTheCatalog() {
     for (int at = 0; at < SMALL.length; at++) {
@@ -146,7 +143,6 @@ final class ShardCheckerTest {
     assertThat(report.verdict()).isEqualTo(ShardCheckStatus.CORRUPT);
   }
 
-  /// A broken header does not hide which blocks are good, if the row tells where they lie.
   @Test
   void blocksAreJudgedUnderABrokenHeader() {
     var file = LARGE.getFirst().clone();
@@ -162,7 +158,6 @@ final class ShardCheckerTest {
     assertThat(check(Depth.DEEP, expected, file).manifestOnly()).isFalse();
   }
 
-  /// Without the row the footer tells where they lie.
   @Test
   void aFooterTellsTheLayoutUnderABrokenHeader() {
     var file = LARGE.get(2).clone();
@@ -276,7 +271,7 @@ final class ShardCheckerTest {
         .containsExactly(Reason.FOOTER_MISMATCH);
   }
 
-  /// Sound blocks of other data under the right identity: only the manifest's digest tells.
+  /// Blocks with valid checksums and identity but different data are detectable only by digest.
   @Test
   void forensicComparesTheWholeShardWithTheManifest() {
     var data = Samples.data(300);
@@ -314,7 +309,6 @@ final class ShardCheckerTest {
     assertThat(checker.report().faults()).hasSize(ShardChecker.MAX_FAULTS);
   }
 
-  /// Whatever a disk returns, the answer is a verdict and never an exception.
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4})
   void anyBytesAreJudged(long seed) {
@@ -337,7 +331,6 @@ final class ShardCheckerTest {
     }
   }
 
-  /// A stream cut anywhere, in pieces of any size, is judged like the file.
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6})
   void aStreamIsJudgedLikeTheFile(long seed) {

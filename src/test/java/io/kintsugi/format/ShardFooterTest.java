@@ -45,7 +45,6 @@ final class ShardFooterTest {
         .isEqualTo(new Decoded.UnknownKey(Samples.KEY.keyId()));
   }
 
-  /// A checksum alone does not make a footer ours.
   @Test
   void aForgedManifestUnderARightChecksumHasABadMac() {
     var forged = FOOTER.clone();

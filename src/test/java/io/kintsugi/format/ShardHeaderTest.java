@@ -50,7 +50,7 @@ final class ShardHeaderTest {
     }
   }
 
-  /// One byte changed under a checksum that is right.
+  /// Changes one byte and recomputes the checksum.
   @ParameterizedTest
   @CsvSource({
     "9, 2, UNKNOWN_FORMAT",

@@ -12,7 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// The arithmetic holds at every border of blocks and stripes.
+/// Checks the layout calculations at block and stripe boundaries.
 final class StripeLayoutProperties {
   static Stream<ErasureGeometry> geometries() {
     return Stream.of(
@@ -125,7 +125,6 @@ final class StripeLayoutProperties {
     assertThat(wide.forSize(131_073)).isEqualTo(wide);
   }
 
-  /// The length told before any data is the length written.
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 2, 1000, 131_072, 131_073, 262_079, 262_080, 262_081, 524_160})
   void theSizeFunctionEqualsTheBytesWritten(int size) {

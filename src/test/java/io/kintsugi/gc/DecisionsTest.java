@@ -13,7 +13,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/// What is decided without asking anybody: where anything may be taken away, and how fast.
+/// Tests the safe-mode, eligibility and throttling decisions of GC.
 class DecisionsTest {
   @Test
   void anOriginIsBrakedWithMoreThanAHundredAndMoreThanOneInTwentyOfItsLastThousand() {
@@ -22,7 +22,7 @@ class DecisionsTest {
         .isEqualTo("101 of the last 1000 verified shards were corrupt or stale");
     assertThat(SafeModePolicy.reason(List.of(new Verdict("o", 101, 101)))).isNotNull();
     assertThat(SafeModePolicy.reason(List.of(new Verdict("o", 100, 100)))).isNull();
-    assertThat(SafeModePolicy.reason(List.of(new Verdict("o", 3000, 150)))).as("not 5 %").isNull();
+    assertThat(SafeModePolicy.reason(List.of(new Verdict("o", 3000, 150)))).as("not above 5%").isNull();
     assertThat(SafeModePolicy.reason(List.of())).isNull();
   }
 
@@ -41,13 +41,13 @@ class DecisionsTest {
   void aBrakeIsReleasedOnlyByWhatWasReadSince() {
     var before = new Verdict("o", 1000, 500);
     assertThat(SafeModePolicy.objection(new Verdicts(List.of(before), "rot", 0, 1000)))
-        .isEqualTo("of 1000 shards that must be verified there first, 0 were");
+        .isEqualTo("a scan must verify 1000 shards first, but only 0 were verified");
     assertThat(since(1000, new Verdict("o", 999, 0), before)).contains("999 were");
     assertThat(since(1000, new Verdict("o", 1000, 50), before)).isNull();
     assertThat(since(1000, new Verdict("o", 1000, 51), before))
-        .isEqualTo("51 of 1000 shards that were verified since are corrupt or stale");
-    assertThat(since(30, new Verdict("o", 30, 0), before)).as("all that lie there").isNull();
-    assertThat(since(0, new Verdict("o", 0, 0), before)).as("nothing lies there").isNull();
+        .isEqualTo("51 of 1000 shards verified in safe mode are corrupt or stale");
+    assertThat(since(30, new Verdict("o", 30, 0), before)).as("all shards verified").isNull();
+    assertThat(since(0, new Verdict("o", 0, 0), before)).as("empty origin").isNull();
   }
 
   private static @Nullable String since(long names, Verdict since, Verdict before) {
@@ -60,14 +60,14 @@ class DecisionsTest {
         .isInstanceOf(GcEligibility.Refused.class);
     for (var marker : List.of("new", "blank", "foreign", "unreadable", "key-mismatch")) {
       assertThat(GcEligibility.of(origin("healthy", marker), litter(0, 0, null), false))
-          .isEqualTo(new GcEligibility.Refused("it is " + marker));
+          .isEqualTo(new GcEligibility.Refused("origin marker is " + marker));
     }
     for (var health : List.of("unhealthy", "unknown")) {
       assertThat(GcEligibility.of(origin(health, "ours"), litter(0, 0, null), false))
-          .isEqualTo(new GcEligibility.Refused("it is " + health));
+          .isEqualTo(new GcEligibility.Refused("origin health is " + health));
     }
     assertThat(GcEligibility.of(origin("healthy", "ours"), litter(0, 0, "rot"), true))
-        .isEqualTo(new GcEligibility.Refused("it is braked: rot"));
+        .isEqualTo(new GcEligibility.Refused("origin is in safe mode: rot"));
     for (var health : List.of("healthy", "degraded")) {
       assertThat(GcEligibility.of(origin(health, "ours"), litter(0, 0, null), false))
           .isEqualTo(new GcEligibility.Granted("aa"));
@@ -95,7 +95,7 @@ class DecisionsTest {
     assertThat(GcEligibility.of(well, held(100, 900, 1000), false))
         .isInstanceOf(GcEligibility.Granted.class);
     assertThat(GcEligibility.of(well, held(0, 5000, 1000), false))
-        .as("all of them were believed")
+        .as("no new orphans")
         .isInstanceOf(GcEligibility.Granted.class);
   }
 

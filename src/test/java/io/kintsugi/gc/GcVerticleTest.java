@@ -40,7 +40,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/// The collector alone, with the catalog and two origins played over the bus (T12, T18, F13).
+/// Tests garbage collection against a fake catalog and two fake origins (T12, T18, F13).
 @Timeout(60)
 class GcVerticleTest {
   private static final int TRIES = 5_000;
@@ -57,7 +57,7 @@ class GcVerticleTest {
     vertx.close().await();
   }
 
-  /// With passes so seldom that only those that are asked for are made.
+  /// Uses a long period so that only manual passes run.
   private void deploy() {
     deploy(100_000);
   }
@@ -144,7 +144,7 @@ class GcVerticleTest {
   }
 
   @Test
-  @DisplayName("What lies in packs is let go without the rests that removing files takes")
+  @DisplayName("packed garbage is released without throttling")
   void whatLiesInPacksIsLetGoWithoutTheRestsThatFilesTake() {
     store.remnants.put(
         "a",
@@ -164,7 +164,7 @@ class GcVerticleTest {
     var told = run();
     assertThat(store.remnants.get("a")).hasSize(3);
     assertThat(store.remnants.get("b")).isEmpty();
-    assertThat(state(told, 0)).startsWith("gave up: ");
+    assertThat(state(told, 0)).startsWith("failed: ");
     assertThat(state(told, 1)).isEqualTo("done");
     store.away.clear();
     run();
@@ -172,7 +172,7 @@ class GcVerticleTest {
   }
 
   @Test
-  @DisplayName("A2: an origin on which every pass gives up is told of")
+  @DisplayName("A2: repeated GC failures on an origin are reported")
   void whatGivesNothingBackIsToldOf() {
     remnants("a", 3);
     store.away.add("a");
@@ -181,7 +181,7 @@ class GcVerticleTest {
     assertThat(status().errorMessage()).isNull();
     run();
     run();
-    assertThat(status().errorMessage()).startsWith("nothing is given back on a: ");
+    assertThat(status().errorMessage()).startsWith("GC keeps failing on a: ");
     store.away.clear();
     run();
     assertThat(status().errorMessage()).isNull();
@@ -233,16 +233,16 @@ class GcVerticleTest {
     assertThat(brakes).containsExactly(new BrakeMoved("a", reason));
     until(() -> store.told.containsKey("a"));
     assertThat(store.brakes).containsEntry("a", reason);
-    assertThat(status().errorMessage()).isEqualTo("a is braked: " + reason);
+    assertThat(status().errorMessage()).isEqualTo("a is in safe mode: " + reason);
     run();
     assertThat(store.remnants.get("a")).hasSize(3);
     assertThat(store.remnants.get("b")).isEmpty();
 
-    assertThat(review(false).reason()).startsWith(reason + "; not released: of 500 shards");
+    assertThat(review(false).reason()).startsWith(reason + "; cannot leave safe mode: a scan must verify 500 shards");
     store.verdicts.put("a", List.of(new Verdict("a", 500, 0), new Verdict("a", 1000, 101)));
     store.verdictsSince = 1;
     store.unwell.add("a");
-    assertThat(review(false).reason()).isEqualTo(reason + "; not released: it is not well");
+    assertThat(review(false).reason()).isEqualTo(reason + "; cannot leave safe mode: origin is unhealthy");
     assertThat(store.brakes).containsKey("a");
     store.unwell.clear();
     assertThat(review(false)).isEqualTo(new BrakeMoved("a", null));
@@ -274,7 +274,6 @@ class GcVerticleTest {
     assertThat(store.log).isEmpty();
   }
 
-  /// As when somebody switches it off because it rots.
   @Test
   void aBrakedOriginThatIsAwayKeepsNoOtherFromBeingBrakedAndCollected() {
     store.brakes.put("a", "rot");
@@ -297,12 +296,12 @@ class GcVerticleTest {
     store.orphans.put("a", 5000L);
     remnants("a", 1);
     deploy();
-    assertThat(state(run(), 0)).startsWith("left alone: 5000 of 10000 names");
+    assertThat(state(run(), 0)).startsWith("skipped: 5000 of 10000 files");
     assertThat(store.log).noneMatch(line -> line.startsWith("a "));
     run();
     until(() -> !doubts.isEmpty());
     assertThat(doubts).containsExactly(new OrphansDoubted("a", 5000, 5000));
-    assertThat(status().errorMessage()).startsWith("a is left alone: ");
+    assertThat(status().errorMessage()).startsWith("a is skipped: ");
     assertThat(state(run(new RunCollection("a")), 0)).isEqualTo("done");
     assertThat(store.remnants.get("a")).isEmpty();
     assertThat(status().errorMessage()).isNull();

@@ -34,15 +34,15 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 
-/// Packs of origin `a`, of which little lives, as far as a collector can tell.
+/// Fakes the catalog and origin calls for compacting sparse packs on origin `a`.
 final class PlayedPacks {
   static final String SESSION = "00000000000000cc";
   static final String NEW_PACK = "packs/00000000000000cc-9";
 
-  /// What lives in them, by pack; rows that were moved are gone from here.
+  /// Records by pack name; moved records are removed.
   final Map<String, List<RecordRow>> live = new ConcurrentHashMap<>();
 
-  /// How the record at an offset is found, if not healthy.
+  /// Unlisted records are healthy.
   final Map<Long, ShardStatus> found = new ConcurrentHashMap<>();
 
   final List<MoveRecords> moves = new CopyOnWriteArrayList<>();
@@ -50,10 +50,10 @@ final class PlayedPacks {
   final List<Verdict> verdicts = new CopyOnWriteArrayList<>();
   volatile boolean full;
 
-  /// Whoever copied died before the rows were moved, as far as the rows can tell.
+  /// Simulates a crash between the copy and the location update.
   volatile boolean refuseMoves;
 
-  /// So many moves are made, but their answer is lost.
+  /// The number of moves to apply without delivering a response.
   final AtomicInteger lostResponses = new AtomicInteger();
 
   private final MessageBus bus;
@@ -142,7 +142,7 @@ final class PlayedPacks {
       rows.removeIf(row -> row.attemptId().equals(move.oldAttemptId()));
     }
     if (lostResponses.getAndUpdate(left -> Math.max(0, left - 1)) > 0) {
-      throw KintsugiException.of(FailureCode.TIMEOUT, "no answer");
+      throw KintsugiException.of(FailureCode.TIMEOUT, "response lost");
     }
     return new RecordsMoved(request.moves().size());
   }

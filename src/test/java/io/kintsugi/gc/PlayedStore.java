@@ -36,7 +36,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// The catalog and two origins, `a` and `b`, as far as a collector can tell.
+/// Fakes the GC calls of the catalog and of two origins, `a` and `b`.
 final class PlayedStore {
   static final long SIZE_BYTES = 100;
   static final long EPOCH = 17;
@@ -52,13 +52,11 @@ final class PlayedStore {
   final Set<String> stubborn = ConcurrentHashMap.newKeySet();
   final Set<String> unwell = ConcurrentHashMap.newKeySet();
 
-  /// What was done, as `a remove <name>`, and what the catalog was told, as `a settled ...`.
+  /// The received operations, such as `a remove <name>`.
   final List<String> log = new CopyOnWriteArrayList<>();
 
-  /// Who collects instead.
   volatile @Nullable String held;
 
-  /// How many verdicts came after the brake.
   volatile int verdictsSince;
 
   final PlayedPacks packs;
@@ -242,7 +240,7 @@ final class PlayedStore {
 
   private void requireThere(String id) {
     if (away.contains(id)) {
-      throw KintsugiException.of(FailureCode.UNAVAILABLE, "origin " + id + " is away");
+      throw KintsugiException.of(FailureCode.UNAVAILABLE, "origin " + id + " is down");
     }
   }
 
@@ -253,7 +251,7 @@ final class PlayedStore {
           requireThere(id);
           if (!request.incarnation().equals("life-of-" + id)) {
             throw KintsugiException.of(
-                FailureCode.UNAVAILABLE, "origin " + id + " has another life");
+                FailureCode.UNAVAILABLE, "origin " + id + " has another incarnation");
           }
           return new NamesTreated(
               request.names().stream().map(name -> treated(id, verb, name)).toList());

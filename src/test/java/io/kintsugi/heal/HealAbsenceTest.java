@@ -61,7 +61,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// Origins that are away, in a time that passes when it is told to (T9, T10, T14).
+/// Tests backfill, trim and restripe around origin outages, in simulated time (T9, T10, T14).
 class HealAbsenceTest {
   private static final int SIZE = 900_000;
   private static final int STEPS = 400;
@@ -74,7 +74,6 @@ class HealAbsenceTest {
   private final LinkedBlockingQueue<RelaySegment> wishes = new LinkedBlockingQueue<>();
   private long tasks = 1_000;
 
-  /// A healer that lives in simulated time.
   private static final class Timed extends VerticleBase {
     private @Nullable SimulatedTime time;
     private @Nullable HealScheduler healer;
@@ -90,7 +89,7 @@ class HealAbsenceTest {
       return real.bus().registered();
     }
 
-    /// Lets time pass; what is told of origins then.
+    /// Advances the clock and returns the outage report.
     Future<AbsenceReport> pass(Duration duration) {
       var passed = Promise.<AbsenceReport>promise();
       context.runOnContext(_ -> {
@@ -126,7 +125,7 @@ class HealAbsenceTest {
     return future.toCompletionStage().toCompletableFuture().get(20, SECONDS);
   }
 
-  /// Lets time pass look by look, each of which is given the time it really takes.
+  /// Advances one check interval at a time, with a bus round trip so that each check can finish.
   private AbsenceReport pass(Duration time) throws Exception {
     var report = await(timed.pass(Duration.ZERO));
     for (var left = time; left.isPositive(); left = left.minus(LOOK)) {
@@ -136,7 +135,6 @@ class HealAbsenceTest {
     return report;
   }
 
-  /// Until that is told of an origin.
   private void passUntil(String origin, String state) throws Exception {
     for (int step = 0; step < STEPS; step++) {
       if (state.equals(stateOf(pass(LOOK), origin))) {
@@ -176,7 +174,6 @@ class HealAbsenceTest {
     return Objects.requireNonNull(near.catalog.settled.poll(20, SECONDS), "no heal has ended");
   }
 
-  /// Queues a task of another cause than a scan.
   private void task(StoredSegment stored, String cause, List<Damage> known) {
     near.catalog.due.add(
         new HealTask(
@@ -199,7 +196,7 @@ class HealAbsenceTest {
   }
 
   @Test
-  @DisplayName("T10: an origin that flaps for an hour starts no rebuild, and stays one line")
+  @DisplayName("T10: an origin that flaps for an hour causes one event and no rebuild")
   void whatFlapsStartsNothing() throws Exception {
     stored();
     var random = new Random(1);
@@ -212,15 +209,15 @@ class HealAbsenceTest {
     }
     assertThat(near.catalog.absences.rebuilds).isEmpty();
     assertThat(near.catalog.absences.relays)
-        .as("walks over all segments in more than an hour")
+        .as("sweeps in over an hour")
         .hasSizeLessThan(8);
     assertThat(near.catalog.moves).isEmpty();
     assertThat(near.catalog.absences.noted.keySet()).containsExactly("disk-c");
-    assertThat(told).as("one word about it").hasSize(1);
+    assertThat(told).as("outage events").hasSize(1);
   }
 
   @Test
-  @DisplayName("an origin that no configuration names any more is not passed over in silence")
+  @DisplayName("an origin missing from the configuration is reported")
   void whoIsMissedIsTold() throws Exception {
     var attic = new OriginRow("attic", "local", "/attic", "ready", "1", Instant.EPOCH);
     near.catalog.absences.rows.add(new OriginRows(List.of(attic)));
@@ -230,7 +227,7 @@ class HealAbsenceTest {
   }
 
   @Test
-  @DisplayName("what is absent gets a copy beside it, on an origin that holds nothing of it")
+  @DisplayName("a shard on an out origin gets an additional copy on an unused origin")
   void anAbsentShardIsAdded() throws Exception {
     var stored = stored();
     near.origins.disk("disk-c").down = true;
@@ -250,13 +247,13 @@ class HealAbsenceTest {
   }
 
   @Test
-  @DisplayName("T16: what one disk alone cannot give is written anew, on that disk if need be")
+  @DisplayName("T16: a persistently unreadable shard is rebuilt, on the same disk if necessary")
   void aShardOnABadSectorIsAbsentInTheEnd() throws Exception {
     var stored = near.keep(HealFixture.segment(new ErasureLayout(6, 2), SIZE, 1));
     near.origins.disk("disk-c").onBadSectors.add(stored.name(2));
     pass(LOOK);
     task(stored, "read", HealFixture.damages(stored, ShardStatus.UNREACHABLE, 2));
-    assertThat(healed().outcome()).as("it may be well in a moment").isEqualTo("retry");
+    assertThat(healed().outcome()).as("the error may be transient").isEqualTo("retry");
     assertThat(near.catalog.moves).isEmpty();
     task(stored, "read", HealFixture.damages(stored, ShardStatus.ABSENT, 2));
     assertThat(healed().outcome()).isEqualTo("healed");
@@ -268,7 +265,7 @@ class HealAbsenceTest {
   }
 
   @Test
-  @DisplayName("T16: where nothing can take it, a shard on a bad sector is not forgotten")
+  @DisplayName("T16: an unreadable shard stays queued while no origin has space")
   void aShardOnABadSectorWaitsForRoomInTheQueue() throws Exception {
     var stored = near.keep(HealFixture.segment(new ErasureLayout(6, 2), SIZE, 1));
     near.origins.disk("disk-c").onBadSectors.add(stored.name(2));
@@ -281,7 +278,7 @@ class HealAbsenceTest {
 
   @Test
   @DisplayName(
-      "T9: what was rebuilt before another origin died does not count, and is absent still")
+      "T9: an origin that is already backfilled stays out but is not counted as needed")
   void whatWasRebuiltDoesNotCount() throws Exception {
     near.catalog.absences.spared.add("disk-c");
     near.origins.disk("disk-c").down = true;
@@ -294,7 +291,7 @@ class HealAbsenceTest {
   }
 
   @Test
-  @DisplayName("T9: with three away nothing is rebuilt of what can lose two, and that is told")
+  @DisplayName("T9: backfill is blocked and reported when outages exceed parity")
   void tooManyAtOnceAreLeftAlone() throws Exception {
     var stored = stored();
     near.catalog.absences.opened = new RebuildsOpened(0, 0, 1, null);
@@ -308,12 +305,12 @@ class HealAbsenceTest {
     assertThat(report.code()).isEqualTo("TOO_MANY_ABSENT");
     task(stored, "absent", HealFixture.damages(stored, ShardStatus.ABSENT, 0, 1, 2));
     var end = healed();
-    assertThat(end.outcome()).as("it may come back").isEqualTo("retry");
+    assertThat(end.outcome()).as("the origins may return").isEqualTo("retry");
     assertThat(near.catalog.moves).isEmpty();
   }
 
   @Test
-  @DisplayName("T14: rot in as many as it can lose and one absent is no loss: it may return")
+  @DisplayName("T14: corruption up to parity plus an outage is not unrecoverable")
   void rotAndAnAbsentOriginTogether() throws Exception {
     var stored = stored();
     near.origins.disk("disk-c").down = true;
@@ -329,12 +326,12 @@ class HealAbsenceTest {
     near.origins.disk("disk-c").down = false;
     passUntil("disk-c", "here");
     task(stored, "scan", HealFixture.damages(stored, ShardStatus.CORRUPT, 0, 3, 5));
-    assertThat(healed().outcome()).as("one more is one too many").isEqualTo("unrecoverable");
+    assertThat(healed().outcome()).as("corruption exceeds parity").isEqualTo("unrecoverable");
     assertThat(near.catalog.moves).isEmpty();
   }
 
   @Test
-  @DisplayName("no free failure domain: the heal ends, the report says so, nothing is written")
+  @DisplayName("without a spare failure domain the heal writes nothing and reports the block")
   void withoutASpareDomainItWaits() throws Exception {
     var stored = near.keep(HealFixture.segment(new ErasureLayout(6, 2), SIZE, 1));
     near.catalog.absences.opened = new RebuildsOpened(0, 1, 0, null);
@@ -352,12 +349,12 @@ class HealAbsenceTest {
     assertThat(near.catalog.moves).isEmpty();
     var codes = new ArrayList<@Nullable String>();
     while (!codes.contains("NO_SPARE_DOMAIN")) {
-      codes.add(Objects.requireNonNull(told.poll(20, SECONDS), "nobody was told").code());
+      codes.add(Objects.requireNonNull(told.poll(20, SECONDS), "no outage event").code());
     }
   }
 
   @Test
-  @DisplayName("C6: evening out ends where no shard that is left would even anything out")
+  @DisplayName("C6: a rebalance completes when no move improves the balance")
   void eveningOutEnds() throws Exception {
     var saved = new LinkedBlockingQueue<SaveDrain>();
     var evening = new Drain("*", "running", null, Instant.EPOCH, 0, 0, 0, 0);
@@ -380,7 +377,7 @@ class HealAbsenceTest {
     assertThat(saved.element().state()).isEqualTo("done");
   }
 
-  /// Has another copy of shard 2 on `disk-h`.
+  /// Adds a second copy of shard 2 on `disk-h`.
   private ShardLocation addCopy(StoredSegment stored) {
     var row = Objects.requireNonNull(near.catalog.rows.get(stored.writeId()));
     var locations = new ArrayList<>(row.segment().locations());
@@ -395,7 +392,7 @@ class HealAbsenceTest {
   }
 
   @Test
-  @DisplayName("what is there twice is read whole, and the added copy is dropped")
+  @DisplayName("a duplicated shard is verified and its backfilled copy is dropped")
   void aSurplusCopyIsTrimmed() throws Exception {
     var stored = stored();
     addCopy(stored);
@@ -404,11 +401,11 @@ class HealAbsenceTest {
     assertThat(healed().outcome()).isEqualTo("healthy");
     assertThat(near.catalog.segment(stored).locations())
         .containsExactlyElementsOf(stored.segment().locations());
-    assertThat(near.origins.disk("disk-h").files).as("bytes are the collection's").hasSize(1);
+    assertThat(near.origins.disk("disk-h").files).as("the file is left for GC").hasSize(1);
   }
 
   @Test
-  @DisplayName("a shard that is there twice gives way to one that is there nowhere")
+  @DisplayName("an excess copy is dropped to free a domain for a missing shard")
   void aSurplusCopyMakesRoom() throws Exception {
     var stored = near.keep(HealFixture.segment(new ErasureLayout(5, 2), SIZE, 1));
     addCopy(stored);
@@ -426,7 +423,7 @@ class HealAbsenceTest {
   }
 
   @Test
-  @DisplayName("T9: what was wrong from the start is mended before its segment is written anew")
+  @DisplayName("T9: an incorrectly written shard is healed before restriping")
   void onlyProvenShardsAreWrittenAnew() throws Exception {
     var stored = stored();
     near.origins.disk("disk-b").files.put(stored.name(1), HealFixture.forge(stored, 1));
@@ -442,7 +439,7 @@ class HealAbsenceTest {
   }
 
   @Test
-  @DisplayName("T9: what cannot be proven against its manifest is not written anew")
+  @DisplayName("T9: a segment that does not match its manifest is not restriped")
   void whatIsWrongBeyondParityIsNotWrittenAnew() throws Exception {
     var stored = stored();
     for (int index = 0; index < 3; index++) {
@@ -457,7 +454,7 @@ class HealAbsenceTest {
   }
 
   @Test
-  @DisplayName("T9: a sound segment is written anew without a heal")
+  @DisplayName("T9: an intact segment is restriped without a repair")
   void aSoundSegmentIsWrittenAnew() throws Exception {
     var stored = stored();
     task(stored, "relay", List.of());
@@ -467,7 +464,7 @@ class HealAbsenceTest {
   }
 
   @Test
-  @DisplayName("a damaged copy that cannot be dropped yet is not forgotten")
+  @DisplayName("damage stays queued while the intact copy's origin is unstable")
   void damageBesideACopyThatHasJustReturnedStaysKnown() throws Exception {
     var stored = stored();
     var added = addCopy(stored);
@@ -478,7 +475,7 @@ class HealAbsenceTest {
     near.origins.disk("disk-c").flip(stored.name(2), 100_000);
     var damage = HealFixture.damages(stored, ShardStatus.CORRUPT, 2);
     task(stored, "scan", damage);
-    assertThat(healed().outcome()).as("its sound copy may leave again").isEqualTo("retry");
+    assertThat(healed().outcome()).as("the intact copy's origin may fail again").isEqualTo("retry");
     assertThat(near.catalog.absences.trims).isEmpty();
     passUntil("disk-h", "here");
     task(stored, "scan", damage);
@@ -490,7 +487,7 @@ class HealAbsenceTest {
   }
 
   @Test
-  @DisplayName("a damaged copy that the catalog would not drop is not forgotten either")
+  @DisplayName("damage stays queued if the catalog refuses to drop the copy")
   void damageThatTheCatalogKeepsStaysKnown() throws Exception {
     var stored = stored();
     addCopy(stored);
@@ -499,16 +496,16 @@ class HealAbsenceTest {
     near.origins.disk("disk-f").down = true;
     passUntil("disk-f", "away");
     task(stored, "scan", HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
-    assertThat(healed().outcome()).as("with a shard out of reach").isEqualTo("retry");
+    assertThat(healed().outcome()).as("one shard unreachable").isEqualTo("retry");
     near.origins.disk("disk-f").down = false;
     passUntil("disk-f", "here");
     task(stored, "scan", HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
-    assertThat(healed().outcome()).as("with all in reach").isEqualTo("retry");
+    assertThat(healed().outcome()).as("all shards reachable").isEqualTo("retry");
     assertThat(near.catalog.absences.trims).hasSize(2);
   }
 
   @Test
-  @DisplayName("a copy that was said to be damaged and cannot be looked at now is not forgotten")
+  @DisplayName("damage stays queued while the reported copy is unreachable")
   void damageThatCannotBeLookedAtStaysKnown() throws Exception {
     var stored = stored();
     addCopy(stored);

@@ -18,11 +18,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 
-/// Segments and their pieces.
+/// Creates segments, damage reports and blocks for heal tests.
 public final class HealFixture {
   private HealFixture() {}
 
-  /// Shard i lies on the i-th of the disks `disk-a`, `disk-b`, ...
+  /// Places the shards in order on `disk-a`, `disk-b` and so on.
   public static StoredSegment segment(ErasureLayout layout, int sizeBytes, long counter) {
     var origins =
         IntStream.range(0, layout.shards()).mapToObj(i -> "disk-" + (char) ('a' + i)).toList();
@@ -52,7 +52,7 @@ public final class HealFixture {
         .toList();
   }
 
-  /// Makes a shard that is sound in every block and not what was written.
+  /// Returns a shard with altered data but valid block checksums.
   public static byte[] forge(StoredSegment stored, int index) {
     var bytes = stored.files().get(index).clone();
     var striping = FooterLocator.header(stored.segment(), index).striping();
@@ -69,7 +69,6 @@ public final class HealFixture {
     return bytes;
   }
 
-  /// The blocks of shards from one stripe on.
   public static Map<Integer, List<byte[]>> blocks(StoredSegment stored, int first, int... indexes) {
     var header = FooterLocator.header(stored.segment(), 0);
     var striping = header.striping();

@@ -43,7 +43,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Where the healer puts what it mends and moves: as the bucket says (C1, C3, C6).
+/// Tests that healed and moved shards follow the bucket's placement strategy (C1, C3, C6).
 class HealPlacementTest {
   private static final int SIZE = 900_000;
   private static final int SMALL = 9_000;
@@ -52,7 +52,6 @@ class HealPlacementTest {
   private final Neighbours near = new Neighbours(4);
   private final LinkedBlockingQueue<OpenMoves> opened = new LinkedBlockingQueue<>();
 
-  /// Segments that find no free failure domain.
   private volatile long waiting;
 
   @TempDir private Path directory;
@@ -77,7 +76,7 @@ class HealPlacementTest {
     await(vertx.deployVerticle(new HealVerticle(), new DeploymentOptions().setConfig(config)));
   }
 
-  /// An origin is drained, and the healer knows of it.
+  /// Starts a drain and waits until the heal service has seen it.
   private void drain(String origin) throws Exception {
     near.origins.draining.add(origin);
     near.origins.disk(origin).draining = true;
@@ -118,7 +117,7 @@ class HealPlacementTest {
     if (near.origins.draining.isEmpty()) {
       deploy();
     }
-    return Objects.requireNonNull(near.catalog.settled.poll(20, SECONDS), "it was not settled");
+    return Objects.requireNonNull(near.catalog.settled.poll(20, SECONDS), "no heal result");
   }
 
   private StoredSegment keep(ErasureLayout layout, int sizeBytes) {
@@ -135,7 +134,7 @@ class HealPlacementTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"RoundRobin", "CostAware", "LatencyAware", "LeastLoaded", "SizeBased"})
-  @DisplayName("C1: what is mended goes by the strategy of its bucket")
+  @DisplayName("C1: healed shards follow the bucket's strategy")
   void theBucketsStrategyCounts(String strategy) throws Exception {
     var stored = keep(new ErasureLayout(2, 1), SIZE);
     near.origins.disk("disk-b").full = true;
@@ -144,12 +143,12 @@ class HealPlacementTest {
     assertThat(end.outcome()).isEqualTo("healed");
     assertThat(asked().strategy()).isEqualTo(strategy);
     assertThat(asked().repair()).isTrue();
-    assertThat(asked().sizeBytes()).as("as when it was written").isNull();
+    assertThat(asked().sizeBytes()).as("same as for the original write").isNull();
     assertThat(asked().spread()).isEqualTo(WriteId.parse(stored.writeId()).counter());
   }
 
   @Test
-  @DisplayName("C1: under ConsistentHash what is mended goes to the next origin of its key")
+  @DisplayName("C1: ConsistentHash places healed shards by object key")
   void theKeySaysWhereItIsMended() throws Exception {
     var stored = keep(new ErasureLayout(1, 2), SMALL);
     near.origins.disk("disk-b").full = true;
@@ -157,12 +156,12 @@ class HealPlacementTest {
     heal(stored, "scan", "ConsistentHash", HealFixture.damages(stored, ShardStatus.MISSING, 1));
     assertThat(asked().strategy()).isEqualTo("ConsistentHash");
     assertThat(asked().spread()).isEqualTo(PlacementHash.of("photos", "key-1", 0));
-    assertThat(asked().sizeBytes()).as("small ones count as the smallest").isZero();
+    assertThat(asked().sizeBytes()).as("small segments use size zero").isZero();
   }
 
   @ParameterizedTest
   @ValueSource(ints = {SMALL, SIZE})
-  @DisplayName("C6: a copy of which every other origin has one is given up, and nothing is written")
+  @DisplayName("C6: a drain drops a replica if every other origin has one")
   void aCopyTooManyIsGivenUp(int size) throws Exception {
     var stored = keep(new ErasureLayout(1, 3), size);
     near.origins.enough = 3;
@@ -175,7 +174,7 @@ class HealPlacementTest {
     assertThat(trim.copies()).isEqualTo(3);
     assertThat(near.catalog.moves).isEmpty();
     assertThat(near.origins.verified.stream().filter(look -> look.startsWith("DEEP")).distinct())
-        .as("those that stay were read whole")
+        .as("remaining replicas were fully verified")
         .hasSizeGreaterThanOrEqualTo(3);
     var result = Objects.requireNonNull(end.result());
     assertThat(result.totalShards()).isEqualTo(3);
@@ -183,19 +182,19 @@ class HealPlacementTest {
   }
 
   @Test
-  @DisplayName("C3: never are fewer copies left than replication_factor says")
+  @DisplayName("C3: a drain never leaves fewer copies than replication_factor")
   void whatIsNeededStays() throws Exception {
     var stored = keep(new ErasureLayout(1, 3), SMALL);
     near.origins.enough = 4;
     drain("disk-b");
     var end = heal(stored, "drain", "Replicated", List.of());
     assertThat(end.outcome()).isEqualTo("retry");
-    assertThat(end.reason()).contains("3 copies would stay, and 4 must");
+    assertThat(end.reason()).contains("3 copies would remain, but 4 are required");
     assertThat(near.catalog.absences.trims).isEmpty();
   }
 
   @Test
-  @DisplayName("C6: a copy that is to stay and is rotten is mended before another is given up")
+  @DisplayName("C6: a corrupt remaining replica is healed before another is dropped")
   void whatStaysIsSoundFirst() throws Exception {
     var stored = keep(new ErasureLayout(1, 3), SIZE);
     near.origins.disk("disk-a").flip(stored.name(0), 100_000);
@@ -209,7 +208,7 @@ class HealPlacementTest {
   }
 
   @Test
-  @DisplayName("C6: while one of the others is away, nothing is given up")
+  @DisplayName("C6: no replica is dropped while another origin is down")
   void nothingIsGivenUpForWhatCannotBeSeen() throws Exception {
     var stored = keep(new ErasureLayout(1, 3), SMALL);
     near.origins.enough = 1;
@@ -221,7 +220,7 @@ class HealPlacementTest {
   }
 
   @Test
-  @DisplayName("C6: where an origin has no copy yet, the copy goes there")
+  @DisplayName("C6: a replica moves to an origin that has none")
   void aFreeOriginGetsTheCopy() throws Exception {
     var stored = keep(new ErasureLayout(1, 2), SIZE);
     near.origins.enough = 1;
@@ -233,7 +232,7 @@ class HealPlacementTest {
   }
 
   @Test
-  @DisplayName("C6: what rots on a drained origin is mended there while it can go nowhere else")
+  @DisplayName("C6: a corrupt shard on a draining origin is healed in place if it cannot move")
   void whatCannotLeaveIsMended() throws Exception {
     var stored = keep(new ErasureLayout(2, 2), SIZE);
     near.origins.disk("disk-b").flip(stored.name(1), 100_000);
@@ -245,7 +244,7 @@ class HealPlacementTest {
   }
 
   @Test
-  @DisplayName("C6: what finds no room elsewhere waits in its row, and is not queued anew for ever")
+  @DisplayName("C6: a move without a destination backs off")
   void whatFindsNoRoomIsTriedLater() throws Exception {
     var stored = keep(new ErasureLayout(2, 2), SIZE);
     drain("disk-b");
@@ -253,7 +252,7 @@ class HealPlacementTest {
   }
 
   @Test
-  @DisplayName("C6: of a shard that is there twice the copy goes that is to leave")
+  @DisplayName("C6: a trim drops the copy on the draining origin")
   void aDrainedOriginIsNotFilledAgain() throws Exception {
     var stored = keep(new ErasureLayout(2, 1), SIZE);
     var row = Objects.requireNonNull(near.catalog.rows.get(stored.writeId()));
@@ -272,17 +271,17 @@ class HealPlacementTest {
   }
 
   @Test
-  @DisplayName("C6: a drain that no failure domain is free for says so")
+  @DisplayName("C6: a drain without a spare failure domain reports the block")
   void aDrainThatStandsStillSaysWhy() throws Exception {
     waiting = 7;
     drain("disk-b");
-    Objects.requireNonNull(opened.poll(20, SECONDS), "it does not look again");
+    Objects.requireNonNull(opened.poll(20, SECONDS), "no second drain check");
     var status = await(near.env().bus().request(HealContract.STATUS, new SubsystemStatus.Ask()));
     assertThat(status.errorMessage()).contains("NO_SPARE_DOMAIN", "7 segments", "disk-b");
   }
 
   @Test
-  @DisplayName("C6: what cannot be read is not looked at again and again before others have a turn")
+  @DisplayName("C6: an unreadable shard is verified once, then the drain task backs off")
   void whatCannotBeReadLeavesLater() throws Exception {
     var stored = keep(new ErasureLayout(2, 1), SIZE);
     near.origins.disk("disk-b").unreadable = true;
@@ -294,7 +293,7 @@ class HealPlacementTest {
   }
 
   @Test
-  @DisplayName("T16: a bad sector of a drained origin is mended there while no other is free")
+  @DisplayName("T16: a bad sector on a draining origin is healed in place if the shard cannot move")
   void whatCanNeitherLeaveNorBeReadIsMended() throws Exception {
     var stored = keep(new ErasureLayout(2, 2), SIZE);
     near.origins.disk("disk-b").onBadSectors.add(stored.name(1));
@@ -306,7 +305,7 @@ class HealPlacementTest {
   }
 
   @Test
-  @DisplayName("T16: a move that meets a bad sector backs off, and does not call it healthy")
+  @DisplayName("T16: a move that hits a bad sector backs off instead of succeeding")
   void aMoveDoesNotHammerABadSector() throws Exception {
     var stored = keep(new ErasureLayout(2, 2), SIZE);
     near.origins.disk("disk-b").onBadSectors.add(stored.name(1));
@@ -317,7 +316,7 @@ class HealPlacementTest {
   }
 
   @Test
-  @DisplayName("A5: a copy that was given up is not missed by a check of all")
+  @DisplayName("A5: a full check does not count a dropped replica as missing")
   void whatWasGivenUpIsNotMissed() throws Exception {
     var stored = keep(new ErasureLayout(1, 2), SMALL);
     var row = Objects.requireNonNull(near.catalog.rows.get(stored.writeId()));

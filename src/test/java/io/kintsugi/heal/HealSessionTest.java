@@ -33,7 +33,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// The healer's right to write, and what becomes of claims when it ends (A7, T8).
+/// Tests the heal write session and what happens to claims when it ends (A7, T8).
 class HealSessionTest {
   private static final int SIZE = 3_000_000;
 
@@ -63,7 +63,7 @@ class HealSessionTest {
         vertx.deployVerticle(new HealVerticle(), new DeploymentOptions().setConfig(config)));
   }
 
-  /// A segment that lacks its first shard, and a task that says so.
+  /// Stores a segment without its first shard and queues a task for it.
   private StoredSegment damaged(int counter) {
     var stored = near.keep(HealFixture.segment(new ErasureLayout(4, 2), SIZE, counter));
     near.origins.disk("disk-a").files.remove(stored.name(0));
@@ -73,7 +73,7 @@ class HealSessionTest {
 
   private SettleHeal settled() throws InterruptedException {
     return Objects.requireNonNull(
-        near.catalog.settled.poll(20, SECONDS), "the claim was not settled");
+        near.catalog.settled.poll(20, SECONDS), "no heal result");
   }
 
   private String sessionOfFirstShard(StoredSegment stored) {
@@ -140,7 +140,7 @@ class HealSessionTest {
     var claim = Objects.requireNonNull(near.catalog.claims.poll(10, SECONDS));
     var asked = new CopyOnWriteArrayList<>(near.catalog.held.values());
     assertThat(asked).extracting(Held::owner).containsExactly(claim.owner());
-    // Nothing of the old session may end well, and nobody may claim what would hang again.
+    // Reject the old session first, then clear the hang before the task can be claimed again.
     near.catalog.closedSessions.add(claim.owner());
     disk.hangOnRead.clear();
     near.catalog.closeSession(claim.owner());
@@ -160,11 +160,11 @@ class HealSessionTest {
   }
 
   @Test
-  @DisplayName("A2: a healer that may not write says so, and does not look idle")
+  @DisplayName("A2: the heal service reports Failed while it has no write session")
   void withoutASessionItHasFailed() throws Exception {
     near.catalog.takesNoWrites = true;
     deploy("life-1");
-    // The second one is asked for after the first refusal was heard.
+    // The second request shows that the first rejection has been processed.
     for (int i = 0; i < 2; i++) {
       assertThat(near.catalog.sessionsRefused.poll(10, SECONDS)).isNotNull();
     }
@@ -177,8 +177,7 @@ class HealSessionTest {
     assertThat(told.errorMessage()).isNull();
   }
 
-  /// Kills and restarts count claims; a task that merely could not be done once is tried again
-  /// soon.
+  /// Restarts increase the attempt count, but only failures increase the backoff.
   @Test
   void claimsThatDiedWithTheirOwnerDoNotLengthenTheBackOff() throws Exception {
     var stored = near.keep(HealFixture.segment(new ErasureLayout(4, 2), SIZE, 1));
@@ -205,12 +204,12 @@ class HealSessionTest {
     disk.down = true;
     near.catalog.claims.clear();
     near.env().bus().publish(OriginContract.ORIGIN_CHANGED, disk.state());
-    assertThat(near.catalog.claims.poll(10, SECONDS)).as("it looked up").isNotNull();
+    assertThat(near.catalog.claims.poll(10, SECONDS)).as("claim after the origin event").isNotNull();
     disk.down = false;
     near.env().bus().publish(OriginContract.ORIGIN_CHANGED, disk.state());
     assertThat(near.catalog.hastened.poll(10, SECONDS)).isNotNull();
     near.env().bus().publish(OriginContract.ORIGIN_CHANGED, disk.state());
-    assertThat(near.catalog.hastened.poll(3, SECONDS)).as("it was here all the time").isNull();
+    assertThat(near.catalog.hastened.poll(3, SECONDS)).as("no reset for an origin that stayed up").isNull();
   }
 
   @Test

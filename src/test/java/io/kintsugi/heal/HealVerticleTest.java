@@ -43,8 +43,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// The healer alone, with catalog and origins played over the bus by twins that hold real shards
-/// (A5, A6, F13; T1, T2, T6 to T8, T14, T17 of the torture list).
+/// Tests the heal service against a fake catalog and fake origins that hold real shards (A5, A6,
+/// F13, T1, T2, T6 to T8, T14, T17).
 class HealVerticleTest {
   private static final int SIZE = 3_000_000;
 
@@ -96,7 +96,7 @@ class HealVerticleTest {
     near.origins.disk(location.originId()).flip(stored.name(index), offset);
   }
 
-  /// Queues a task, deploys the healer and waits for the end of the claim.
+  /// Queues a task, deploys the heal service and waits for the result.
   private SettleHeal heal(StoredSegment stored, List<Damage> known) throws Exception {
     return heal(stored, "Background", known);
   }
@@ -109,10 +109,10 @@ class HealVerticleTest {
 
   private SettleHeal settled() throws InterruptedException {
     return Objects.requireNonNull(
-        near.catalog.settled.poll(20, SECONDS), "the claim was not settled");
+        near.catalog.settled.poll(20, SECONDS), "no heal result");
   }
 
-  /// Every row points to a shard that is byte for byte the writer's.
+  /// Asserts that every location holds the originally written bytes.
   private void assertWhole(StoredSegment stored) {
     var segment = near.catalog.segment(stored);
     for (var location : segment.locations()) {
@@ -125,7 +125,7 @@ class HealVerticleTest {
         .hasSize(segment.locations().size());
   }
 
-  /// A6: copies in packs are read from there, and the new ones lie in packs again.
+  /// Covers requirement A6.
   @ParameterizedTest(name = "bytes={0}")
   @ValueSource(ints = {0, 1, 4_096, 131_071, 131_072})
   void lostCopiesInPacksAreRebuiltIntoPacks(int sizeBytes) throws Exception {
@@ -141,7 +141,6 @@ class HealVerticleTest {
     assertThat(near.origins.verified).anyMatch(look -> look.startsWith("FORENSIC"));
   }
 
-  /// What is too large for a pack goes on having files, whatever lies beside it.
   @Test
   void lostShardsOfLargeSegmentsAreRebuiltAsFiles() throws Exception {
     var stored = keep(new ErasureLayout(1, 2), 131_073, 1);
@@ -219,7 +218,7 @@ class HealVerticleTest {
 
   @ParameterizedTest(name = "{0}+{1}, packed={2}")
   @CsvSource({"1,0,false", "1,1,false", "2,1,false", "1,0,true", "1,2,true"})
-  @DisplayName("A6: what still has its blocks and one footer is mended, though no shard is sound")
+  @DisplayName("A6: a segment with intact blocks and one footer is healed even if every header is damaged")
   void aDamagedHeaderKeepsNoFooterFromBeingUsed(int k, int m, boolean packed) throws Exception {
     var made = HealFixture.segment(new ErasureLayout(k, m), packed ? 4_000 : SIZE, 1);
     var stored = near.keep(packed ? made.packed() : made);
@@ -260,7 +259,7 @@ class HealVerticleTest {
     var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0, 1, 5));
     assertThat(end.outcome()).isEqualTo("unrecoverable");
     assertThat(end.retryMillis()).isEqualTo(3_600_000);
-    assertThat(end.reason()).isEqualTo("3 of the 4 shards it takes can be read");
+    assertThat(end.reason()).isEqualTo("only 3 of the 4 required shards are readable");
     assertThat(near.catalog.moves).isEmpty();
   }
 
@@ -332,7 +331,7 @@ class HealVerticleTest {
     disk.lies = true;
     var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
     assertThat(end.outcome()).isEqualTo("retry");
-    assertThat(end.reason()).contains("do not hash");
+    assertThat(end.reason()).contains("do not match the manifest");
     assertThat(near.catalog.moves).isEmpty();
     assertThat(near.origins.disk("disk-a").files).isEmpty();
   }
@@ -363,7 +362,7 @@ class HealVerticleTest {
   }
 
   @Test
-  @DisplayName("what a compaction has moved is not taken for deleted")
+  @DisplayName("a record moved by compaction is not treated as deleted")
   void aRecordThatWasMovedMeanwhileIsNotGone() throws Exception {
     var stored = near.keep(HealFixture.segment(new ErasureLayout(1, 2), 4_096, 1).packed());
     lose(stored, 0);
@@ -381,7 +380,7 @@ class HealVerticleTest {
   }
 
   @Test
-  @DisplayName("A5: who asks for a heal is not told of one that left out what nobody had reported")
+  @DisplayName("A5: an on-demand heal also repairs unreported damage")
   void aHealOnDemandMendsMoreThanWasReported() throws Exception {
     var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
     lose(stored, 0);
@@ -506,7 +505,7 @@ class HealVerticleTest {
   @Test
   void aRequestIsCheckedBeforeItIsQueued() throws Exception {
     deploy();
-    assertThat(near.catalog.claims.poll(20, SECONDS)).as("it knows its policy").isNotNull();
+    assertThat(near.catalog.claims.poll(20, SECONDS)).as("the policy has been loaded").isNotNull();
     var stored = keep(new ErasureLayout(1, 1), 1000, 1);
     var key = stored.row().key();
     assertRefused(

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// The healer in a time that passes when it is told to: long heals, and heals that give way.
+/// Tests lease renewal, prefetching and throttling in simulated time.
 class HealerTimeTest {
   private static final int SIZE = 3_000_000;
   private static final int STEPS = 4_000;
@@ -40,7 +40,6 @@ class HealerTimeTest {
   private final Neighbours near = new Neighbours(10);
   private final Timed timed = new Timed();
 
-  /// A healer that lives in simulated time.
   private static final class Timed extends VerticleBase {
     private @Nullable SimulatedTime time;
     private @Nullable HealScheduler healer;
@@ -56,7 +55,7 @@ class HealerTimeTest {
       return real.bus().registered();
     }
 
-    /// Lets time pass; how many heals run then.
+    /// Advances the clock and returns the number of running heals.
     Future<Integer> pass(Duration duration) {
       var passed = Promise.<Integer>promise();
       context.runOnContext(_ -> {
@@ -109,7 +108,7 @@ class HealerTimeTest {
     startOnHangingHeal();
     var held = near.catalog.held.values().iterator().next();
     for (int renewal = 1; renewal <= 30; renewal++) {
-      assertThat(pass(Duration.ofSeconds(20))).as("it still runs").isEqualTo(1);
+      assertThat(pass(Duration.ofSeconds(20))).as("running heals").isEqualTo(1);
       var renewed = near.catalog.renewals.poll(10, SECONDS);
       assertThat(renewed)
           .as("renewal %s", renewal)
@@ -119,8 +118,7 @@ class HealerTimeTest {
     assertThat(near.catalog.settled).isEmpty();
   }
 
-  /// A look for them goes through thousands of rows: with each claim of a large one it would cost
-  /// as much as the heal.
+  /// A batch search reads thousands of rows and costs as much as a heal.
   @Test
   void smallSegmentsAreNotSoughtWithEachClaimWhileOnlyLargeOnesWait() throws Exception {
     near.policy.heal = new HealPolicy(1, 1, 300_000, true, true, Map.of(), 1, 100);
@@ -163,25 +161,26 @@ class HealerTimeTest {
     return null;
   }
 
-  /// One second of load was seen: the healer goes at its floor, to learn what is usual.
+  /// Reports one second of load, so that heals run at the minimum rate while the baseline is
+  /// learned.
   private void startUnderLoad() throws Exception {
     await(vertx.deployVerticle(timed));
     Objects.requireNonNull(near.catalog.claims.poll(10, SECONDS));
     near.env()
         .bus()
         .publish(ObjectContract.LOAD_REPORTED, new LoadReported("node-1/1", 4, 200, 2, 9));
-    // The report travels on a road of its own; a question behind it tells that it is there.
+    // The load report is delivered asynchronously.
     assertThat(near.catalog.settled.poll(200, MILLISECONDS)).isNull();
     pass(Duration.ofSeconds(1));
   }
 
   @Test
-  @DisplayName("A9: under load a heal waits for its turn at each origin, and still progresses")
+  @DisplayName("A9: under load a heal is throttled but still progresses")
   void underLoadAHealGivesWay() throws Exception {
     startUnderLoad();
     var stored = damaged(1, "Background");
     pass(Duration.ofSeconds(2));
-    assertThat(near.catalog.settled.poll(500, MILLISECONDS)).as("time stands still").isNull();
+    assertThat(near.catalog.settled.poll(500, MILLISECONDS)).as("no progress while the clock is stopped").isNull();
     var end = stepsUntilSettled(Duration.ofMillis(50), STEPS);
     assertThat(Objects.requireNonNull(end).outcome()).isEqualTo("healed");
     assertThat(near.catalog.segment(stored).locations().getFirst().attemptId())
@@ -189,7 +188,7 @@ class HealerTimeTest {
   }
 
   @Test
-  @DisplayName("an emergency ignores the pace")
+  @DisplayName("an emergency heal ignores the rate limit")
   void anEmergencyDoesNotWait() throws Exception {
     startUnderLoad();
     damaged(1, "Emergency");
@@ -221,6 +220,6 @@ class HealerTimeTest {
     }
 
     assertThat(Objects.requireNonNull(end).outcome()).isEqualTo("interrupted");
-    assertThat(end.reason()).isEqualTo("no worker became free for it");
+    assertThat(end.reason()).isEqualTo("no worker became available");
   }
 }

@@ -30,7 +30,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.stream.IntStream;
 
-/// Origins whose journal folders lie in memory, played over the bus.
+/// Fake origins that keep their journal directories in memory.
 final class Disks {
   static final String INCARNATION = "00000000000000aa";
 
@@ -38,13 +38,12 @@ final class Disks {
   final Set<String> hung = ConcurrentHashMap.newKeySet();
   final Set<String> gone = ConcurrentHashMap.newKeySet();
 
-  /// Not origins of ours any more.
+  /// Origins removed from the pool.
   final Set<String> removed = ConcurrentHashMap.newKeySet();
 
-  /// Their files are shorter by now than they are listed.
+  /// Origins whose files are shorter than their listed size.
   final Set<String> shrunk = ConcurrentHashMap.newKeySet();
 
-  /// Objects, which do not grow.
   final Set<String> objects = ConcurrentHashMap.newKeySet();
 
   private final Map<String, Map<String, byte[]>> directories = new ConcurrentSkipListMap<>();
@@ -124,12 +123,11 @@ final class Disks {
     return files(id).values().stream().mapToLong(bytes -> bytes.length).sum();
   }
 
-  /// The origins that bear a journal.
   List<String> bearers() {
     return directories.keySet().stream().filter(id -> !files(id).isEmpty()).toList();
   }
 
-  /// Everything that lies there, to be put back later.
+  /// Returns a copy of all files, by origin id.
   Map<String, Map<String, byte[]>> copy() {
     var copy = new TreeMap<String, Map<String, byte[]>>();
     directories.forEach((id, files) -> copy.put(id, new TreeMap<>(files)));
@@ -158,7 +156,7 @@ final class Disks {
     return new JournalBytes(InlineBytes.of(Arrays.copyOfRange(bytes, from, to)));
   }
 
-  /// As a real one: bytes that found no room may lie there in part, and the name is taken.
+  /// Like a real origin, a full one keeps a partial write.
   private Future<JournalAppended> append(String id, AppendJournal asked) {
     var files = files(id);
     var before = files.getOrDefault(asked.name(), new byte[0]);

@@ -39,7 +39,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/// The journal alone, the catalog and eight origins played over the bus (G1, F13).
+/// Tests the journal against a fake catalog and eight fake origins (G1, F13).
 @Timeout(60)
 class JournalVerticleTest {
   private static final String CLUSTER = "c".repeat(32);
@@ -113,7 +113,7 @@ class JournalVerticleTest {
     return LongStream.rangeClosed(1, last).boxed().toList();
   }
 
-  /// A journal of so many records, one change each, and a catalog that was lost after.
+  /// Writes one record per change, then empties the catalog.
   private void loseAfter(int changes) {
     start();
     for (int i = 0; i < changes; i++) {
@@ -131,7 +131,7 @@ class JournalVerticleTest {
   }
 
   @Test
-  @DisplayName("G1: a change lies on m+1 origins before it is answered for")
+  @DisplayName("G1: a change is stored on m+1 origins before it is acknowledged")
   void changesLieOnMPlusOneOrigins() {
     start();
     catalog.change(5);
@@ -171,7 +171,7 @@ class JournalVerticleTest {
   }
 
   @Test
-  @DisplayName("G1: a lost catalog is not used, and comes back from one origin of three")
+  @DisplayName("G1: a lost catalog is fenced and can be rebuilt from one of three replicas")
   void aLostCatalogComesBackFromOneOrigin() {
     loseAfter(7);
     var bearers = disks.bearers();
@@ -189,9 +189,9 @@ class JournalVerticleTest {
     assertThat(catalog.seqs()).isEqualTo(upTo(7));
     assertThat(catalog.cluster()).isEqualTo(CLUSTER);
     until(() -> catalog.guards.getLast().equals("free"));
-    // What two origins took with them lies on three again.
+    // Replication returns to three copies.
     catalog.change(1);
-    // The rebuild has ended a moment before the catalog is in use again.
+    // Wait until replication has started again.
     until(() -> view().reachedSeq() > 0);
     assertThat(reach()).isEqualTo(8);
     assertThat(view().origins()).hasSize(3).doesNotContainAnyElementsOf(bearers.subList(0, 2));
@@ -208,7 +208,7 @@ class JournalVerticleTest {
   }
 
   @Test
-  @DisplayName("G1: an old catalog beside newer origins is replayed forward before it is used")
+  @DisplayName("G1: an outdated catalog is replayed forward before it is used")
   void anOlderCatalogIsReplayedForward() {
     start();
     catalog.change(9);
@@ -224,7 +224,7 @@ class JournalVerticleTest {
   }
 
   @Test
-  @DisplayName("G1: an old catalog that is put in the place of one in use is noticed at once")
+  @DisplayName("G1: a rollback of a running catalog is detected immediately")
   void anOlderCatalogIsNoticedWhileItIsInUse() {
     start();
     catalog.change(9);
@@ -240,7 +240,7 @@ class JournalVerticleTest {
 
   @Test
   @DisplayName(
-      "G1: an old catalog that is written on while it is in use is not taken for the other")
+      "G1: a running catalog that is rolled back and modified is detected as forked")
   void anOlderCatalogThatIsWrittenOnWhileItIsInUseIsForked() {
     start();
     catalog.change(9);
@@ -251,7 +251,7 @@ class JournalVerticleTest {
   }
 
   @Test
-  @DisplayName("G1: an old catalog is not used either when nobody who knows better answers")
+  @DisplayName("G1: a rolled-back catalog is fenced even if all journals are down")
   void anOlderCatalogIsNotUsedThoughNobodyKnowsBetter() {
     start();
     catalog.change(9);
@@ -259,11 +259,11 @@ class JournalVerticleTest {
     disks.gone.addAll(disks.bearers());
     catalog.goBack(4);
     until(() -> catalog.guards.getLast().equals("behind"));
-    assertThat(trouble()).contains("not in use");
+    assertThat(trouble()).contains("is fenced");
   }
 
   @Test
-  @DisplayName("G1: a node that works on a copy of the catalog beside this one is noticed")
+  @DisplayName("G1: a second node running on a copy of the catalog is detected")
   void aNodeOnACopyOfTheCatalogIsNoticed() {
     start();
     catalog.change(3);
@@ -285,7 +285,7 @@ class JournalVerticleTest {
   }
 
   @Test
-  @DisplayName("G1: that another node writes is not forgotten before it was compared")
+  @DisplayName("G1: foreign writes are reported until they are acknowledged")
   void whatAnotherWroteWaitsToBeCompared() {
     start();
     catalog.change(1);
@@ -296,12 +296,12 @@ class JournalVerticleTest {
     assertThat(neighbours.look().await()).doesNotContain(id);
     disks.files(id).replaceAll((_, bytes) -> Arrays.copyOf(bytes, bytes.length + 1));
     assertThat(neighbours.look().await()).contains(id);
-    assertThat(neighbours.look().await()).as("nobody has compared it yet").contains(id);
+    assertThat(neighbours.look().await()).as("not acknowledged yet").contains(id);
     neighbours.heeded(Set.of(id));
     assertThat(neighbours.look().await()).doesNotContain(id);
   }
 
-  /// A catalog that is older than what all who could say so know, who are silent at its start.
+  /// Rolls the catalog back and restarts while every origin with a journal is down.
   private void startUnheard(int changes, int kept) {
     start();
     catalog.change(changes);
@@ -311,7 +311,7 @@ class JournalVerticleTest {
     disks.gone.addAll(disks.bearers());
     start();
     assertThat(catalog.guards.getLast()).isEqualTo("free");
-    assertThat(trouble()).contains("not known until these answer").contains("disk-");
+    assertThat(trouble()).contains("until these origins respond").contains("disk-");
   }
 
   private @Nullable String trouble() {
@@ -319,7 +319,7 @@ class JournalVerticleTest {
   }
 
   @Test
-  @DisplayName("G1: an old catalog is noticed when those answer who were silent at its start")
+  @DisplayName("G1: an outdated catalog is detected when the journal origins return")
   void anOlderCatalogIsNoticedOnceTheJournalsAnswer() {
     startUnheard(9, 4);
     disks.gone.clear();
@@ -333,7 +333,7 @@ class JournalVerticleTest {
   }
 
   @Test
-  @DisplayName("G1: an old catalog that was written on is noticed when the journals answer")
+  @DisplayName("G1: a fork is detected when the journal origins return")
   void anOlderCatalogThatWasWrittenOnMeanwhileIsNoticedOnceTheJournalsAnswer() {
     startUnheard(9, 4);
     catalog.takeAnotherWay(9);
@@ -346,7 +346,7 @@ class JournalVerticleTest {
 
   @Test
   @DisplayName(
-      "G1: an old catalog is noticed late, too, where only an old journal answered at first")
+      "G1: one stale journal does not confirm an outdated catalog")
   void anOldJournalDoesNotSpeakForAnOlderCatalog() {
     start();
     catalog.change(3);
@@ -360,7 +360,7 @@ class JournalVerticleTest {
     disks.gone.addAll(disks.bearers());
     disks.gone.remove(early);
     start();
-    assertThat(trouble()).contains("not known until these answer").doesNotContain(early);
+    assertThat(trouble()).contains("until these origins respond").doesNotContain(early);
     disks.gone.clear();
     until(() -> catalog.guards.getLast().equals("behind"));
     assertThat(rebuild(new StartRebuild(false, false, false)).error()).isNull();
@@ -368,7 +368,7 @@ class JournalVerticleTest {
   }
 
   @Test
-  @DisplayName("G1: journals that tell two stories are not mixed: a person says which one holds")
+  @DisplayName("G1: a rebuild rejects diverged journals until an operator removes one")
   void twoStoriesAreNotMixed() {
     startUnheard(9, 4);
     var right = List.copyOf(disks.gone);
@@ -378,7 +378,7 @@ class JournalVerticleTest {
     disks.gone.clear();
     until(() -> catalog.guards.getLast().equals("forked"));
     var refused = rebuild(new StartRebuild(false, false, true));
-    assertThat(refused.error()).contains("change 9 is another one").contains(disks.bearers());
+    assertThat(refused.error()).contains("Change 9 differs").contains(disks.bearers());
     assertThat(catalog.seqs()).isEqualTo(upTo(11));
 
     disks.bearers().stream().filter(d -> !right.contains(d)).forEach(d -> disks.files(d).clear());
@@ -428,7 +428,7 @@ class JournalVerticleTest {
   }
 
   @Test
-  @DisplayName("G1: an origin that was away and knows other changes than the rest is named")
+  @DisplayName("G1: a returning origin with a diverged journal is identified")
   void oneOriginWithAnotherTailIsNoticed() {
     start();
     catalog.change(7);
@@ -438,7 +438,7 @@ class JournalVerticleTest {
     for (int disk = 1; disk <= DISKS; disk++) {
       disks.files("disk-" + disk).clear();
     }
-    // Without the one that knows 7 it ended at 5, and went on from there.
+    // Simulate a catalog that was rebuilt without that origin and then diverged.
     catalog.goBack(4);
     catalog.change(1);
     catalog.takeAnotherWay();
@@ -453,7 +453,7 @@ class JournalVerticleTest {
   }
 
   @Test
-  @DisplayName("G1: it is named also if it was written on since it came back")
+  @DisplayName("G1: a diverged journal is identified even after newer writes to its origin")
   void anotherTailIsNoticedBehindWhatWasWrittenSince() {
     start();
     catalog.change(7);
@@ -498,7 +498,7 @@ class JournalVerticleTest {
   @Test
   void recordsThatWereCutShortEndNothingButThemselves() {
     loseAfter(6);
-    // Cut in the last record, at every kind of place: in its trailer, its body, its header.
+    // Truncate the last record in its trailer, body and header.
     int[] cuts = {10, 60, 200};
     for (int i = 0; i < cuts.length; i++) {
       var disk = disks.bearers().get(i);
@@ -519,7 +519,7 @@ class JournalVerticleTest {
     var copies = disks.bearers();
     for (int i = 0; i < copies.size(); i++) {
       var bytes = only(copies.get(i)).getValue();
-      // A length in a header, a magic, a body.
+      // Corrupt a length field, a magic number and a body.
       int record = bytes.length / 9;
       bytes[record * (2 * i + 1) + List.of(45, 3, 80).get(i)] ^= 1;
     }
@@ -571,7 +571,7 @@ class JournalVerticleTest {
     start();
     rebuild(new StartRebuild(false, false, false));
     until(() -> catalog.guards.getLast().equals("free"));
-    // A second file; the first one is then lost everywhere but for its first half.
+    // Write a second file, then truncate the first on every origin.
     stop();
     var before = disks.copy();
     start();
@@ -616,7 +616,7 @@ class JournalVerticleTest {
     start();
     var failure = KintsugiException.from(catchThrowable(this::reach));
     assertThat(failure.is(FailureCode.UNAVAILABLE)).isTrue();
-    assertThat(failure.text()).contains("no origin takes the journal");
+    assertThat(failure.text()).contains("Cannot write the journal to any origin");
     assertThat(view().warning()).isNotNull();
     disks.full.clear();
     assertThat(reach()).isEqualTo(1);
@@ -633,7 +633,7 @@ class JournalVerticleTest {
     var hung = view().origins().getFirst();
     disks.hung.add(hung);
     catalog.change(1);
-    // Its asker has given up by the time at which an append would.
+    // The append must time out before the sync request does.
     assertThat(reach()).isEqualTo(2);
     assertThat(view().origins()).hasSize(3).doesNotContain(hung);
   }
@@ -653,7 +653,7 @@ class JournalVerticleTest {
     var latecomer = disks.bearers().stream().filter(now::contains).toList();
     assertThat(latecomer).hasSize(3);
     until(() -> now.stream().allMatch(id -> disks.sizeBytes(id) > early));
-    // Any one of them knows everything.
+    // Each replica now holds every change.
     stop();
     catalog.lose(NEW_CLUSTER);
     now.subList(0, 2).forEach(disks.gone::add);
@@ -664,7 +664,7 @@ class JournalVerticleTest {
 
   @Test
   @DisplayName(
-      "G1: what lay on an origin that was removed is written to another, also if it was old")
+      "G1: old changes on a removed origin are re-replicated")
   void whatLayOnARemovedOriginIsWrittenToAnother() {
     start();
     catalog.change(10);
@@ -676,7 +676,7 @@ class JournalVerticleTest {
     reach();
     var now = view().origins();
     assertThat(now).hasSize(3).doesNotContain(early);
-    // Every change lies on three origins now, but not on the same ones.
+    // Every change has three copies, but on different origins.
     var late = now.stream().filter(disk -> !before.contains(disk)).findFirst().orElseThrow();
     long tail = disks.sizeBytes(late);
     disks.removed.add(early);
@@ -690,7 +690,7 @@ class JournalVerticleTest {
   }
 
   @Test
-  @DisplayName("who waits for a change does not wait until all before it is written again")
+  @DisplayName("re-replication does not delay new changes")
   void whatIsWrittenAgainGivesWay() {
     start();
     catalog.change(12_000);
@@ -702,14 +702,14 @@ class JournalVerticleTest {
     until(() -> catalog.asked.contains(10_000L));
     var all = List.copyOf(catalog.asked);
     var asked = all.subList(all.indexOf(0L), all.size());
-    // After each page of old changes it is looked for new ones.
+    // Each page of old changes is followed by a read of new ones.
     for (int i = 1; i < asked.size(); i++) {
       assertThat(Math.max(asked.get(i - 1), asked.get(i))).isEqualTo(12_001);
     }
   }
 
   @Test
-  @DisplayName("G1: where origins are added, what was written before them lies there, too")
+  @DisplayName("G1: earlier changes are replicated to added origins")
   void whatWasWrittenBeforeThereWereMoreOriginsLiesOnMore() {
     IntStream.rangeClosed(3, DISKS).forEach(i -> disks.removed.add("disk-" + i));
     start();
@@ -741,7 +741,7 @@ class JournalVerticleTest {
       last++;
       reach();
       vertx.timer(20, TimeUnit.MILLISECONDS).await();
-      // Upkeep begins anew with each life: on a busy machine it would never end if lives did.
+      // A restart interrupts maintenance, so stop restarting eventually on slow machines.
       if (last % 5 == 0 && last < 50) {
         restart();
       }
@@ -763,12 +763,12 @@ class JournalVerticleTest {
     start();
     catalog.change(10);
     reach();
-    // Each attempt has the next number.
+    // Each attempt uses a new file number.
     until(() -> snapshots("disk-1").stream().anyMatch(name -> name.compareTo(FIFTEENTH) > 0));
     assertThat(snapshots("disk-1")).hasSizeLessThan(3);
   }
 
-  /// Names without the life that wrote them.
+  /// Returns the file names without their instance id.
   private List<String> snapshots(String disk) {
     return disks.files(disk).keySet().stream()
         .filter(name -> name.endsWith(".snapshot"))

@@ -26,12 +26,11 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/// A catalog that knows its changes and nothing else, played over the bus. Its snapshot is one row
-/// per change.
+/// A fake catalog that consists only of its change log. Its snapshot has one row per change.
 final class PlayedCatalog {
   final List<String> guards = new CopyOnWriteArrayList<>();
 
-  /// Behind which changes the journal asked for more.
+  /// The `afterSeq` of every read.
   final List<Long> asked = new CopyOnWriteArrayList<>();
 
   private final Map<Long, Change> changes = new ConcurrentSkipListMap<>();
@@ -65,7 +64,6 @@ final class PlayedCatalog {
     return Future.succeededFuture(response);
   }
 
-  /// Commits some changes.
   void change(int count) {
     for (int i = 0; i < count; i++) {
       long next = seq + 1;
@@ -78,18 +76,17 @@ final class PlayedCatalog {
     return new Change(seq, "upload-created", Instant.ofEpochSecond(seq), body);
   }
 
-  /// An older state is put back.
   void goBack(long toSeq) {
     changes.keySet().removeIf(at -> at > toSeq);
     seq = toSeq;
   }
 
-  /// After an older state was put back, other things happened.
+  /// Replaces the latest change with a different one.
   void takeAnotherWay() {
     takeAnotherWay(seq);
   }
 
-  /// As if something else had been the change of this place, or will be.
+  /// Replaces a past or future change with a different one.
   void takeAnotherWay(long at) {
     changes.put(at, change(at, "{\"uploadId\":\"another\"}"));
   }
@@ -118,7 +115,7 @@ final class PlayedCatalog {
   }
 
   private Changes read(ReadChanges asked) {
-    // What is made meanwhile comes with the next question.
+    // Concurrent commits are returned by the next read.
     long end = seq;
     if (end < asked.afterSeq()) {
       throw KintsugiException.of(

@@ -26,7 +26,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.slf4j.LoggerFactory;
 
-/// What a node tells of itself (F1, F10, F13).
+/// Tests node state and log level requests (F1, F10, F13).
 @Timeout(60)
 class MemberVerticleTest {
   private final Vertx vertx = Vertx.vertx();

@@ -9,7 +9,7 @@ import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// A day of figures in a ring.
+/// Tests counter increases computed from the sample history.
 class MetricsHistoryTest {
   private static final Instant T0 = Instant.parse("2024-01-15T10:00:00Z");
 
@@ -48,7 +48,7 @@ class MetricsHistoryTest {
   }
 
   @Test
-  @DisplayName("A11: what went well for a year does not hide what fails now")
+  @DisplayName("A11: past successes do not hide recent failures")
   void theSuccessRateIsThatOfThePeriod() {
     var history = new MetricsHistory(8);
     history.add(T0, healed(1_000_000));
@@ -61,7 +61,7 @@ class MetricsHistoryTest {
   }
 
   @Test
-  @DisplayName("A11: while nobody knew a figure, it neither fell nor grew")
+  @DisplayName("A11: a gap in the samples does not affect the increase")
   void whatWasUnknownIsNoFall() {
     var history = new MetricsHistory(8);
     history.add(T0, healed(100));

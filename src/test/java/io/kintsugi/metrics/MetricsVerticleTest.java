@@ -53,7 +53,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/// The figures alone, their sources played over the bus (A11, F13).
+/// Tests the metrics verticle with fake sources on the bus (A11, F13).
 @Timeout(60)
 class MetricsVerticleTest {
   private static final Instant AT = Instant.parse("2024-01-15T10:30:00Z");
@@ -128,8 +128,7 @@ class MetricsVerticleTest {
     return bus.request(MetricsContract.SCRAPE, new Scrape()).await().text();
   }
 
-  /// Asks until the text has all that is wanted, for each source answers when it likes; the last
-  /// one shows in the failure.
+  /// Scrapes until all expected strings appear or the attempts run out, and returns the last text.
   private String scrapeUntil(String... wanted) {
     return until(this::scrape, text -> Stream.of(wanted).allMatch(text::contains));
   }
@@ -165,7 +164,7 @@ class MetricsVerticleTest {
   }
 
   @Test
-  @DisplayName("A11: the text has the seed's metrics in the seed's form")
+  @DisplayName("A11: the scrape contains the required metrics")
   void theTextIsAsInTheSeed() {
     playAll();
     deploy();
@@ -257,7 +256,7 @@ class MetricsVerticleTest {
   }
 
   @Test
-  @DisplayName("A11: names are known with and without their suffix")
+  @DisplayName("A11: metric names are accepted with and without unit suffix")
   void namesAreKnownWithAndWithoutSuffix() {
     playAll();
     deploy();
@@ -285,7 +284,7 @@ class MetricsVerticleTest {
     assertThat(unknown.code()).isEqualTo(FailureCode.VALIDATION_ERROR);
     assertThat(unknown.detail("metrics"))
         .contains("colour", "objects_total")
-        .doesNotContain("no objects");
+        .doesNotContain("names: objects");
     var tooLong =
         KintsugiException.from(
             catchThrowable(() ->
@@ -304,7 +303,7 @@ class MetricsVerticleTest {
     playAll();
     deploy();
     scrapeUntil("kintsugi_heals_completed_total 49");
-    // Growth counts from the first sample on.
+    // The increase is zero until the first sample is taken.
     until(this::healOne, _ -> value("heals_completed") > 0);
     scrapeUntil("kintsugi_heals_completed_total " + queue.completed());
     double before = value("heals_completed");
@@ -326,7 +325,7 @@ class MetricsVerticleTest {
   @Test
   void aloneItServesAndSaysWhatItLacks() {
     deploy();
-    var lacking = List.of("origins", "queue", "scans", "standing");
+    var lacking = List.of("origins", "queue", "scans", "durability");
     var status =
         until(
             this::status,
@@ -342,7 +341,7 @@ class MetricsVerticleTest {
   }
 
   @Test
-  @DisplayName("A11: a counter does not fall when an origin is removed")
+  @DisplayName("A11: a counter does not decrease when an origin is removed")
   void whatWasCollectedStaysCounted() {
     collections = List.of(collected("a", 500), collected("b", 70));
     playAll();
@@ -356,7 +355,7 @@ class MetricsVerticleTest {
   }
 
   @Test
-  @DisplayName("D3: room that a server does not tell of is no room")
+  @DisplayName("D3: unreported capacity is omitted")
   void whoDoesNotTellOfItsRoomIsLeftOut() {
     origins =
         List.of(origin("disk-1", "ours"), origin("sftp", "ours", Long.MAX_VALUE, Long.MAX_VALUE));
@@ -368,7 +367,7 @@ class MetricsVerticleTest {
   }
 
   @Test
-  @DisplayName("D3: the disk of the catalog is watched")
+  @DisplayName("D3: free space on the catalog's disk is exported")
   void theRoomOfTheCatalogIsTold() {
     var config = new JsonObject().put("catalogFolder", System.getProperty("java.io.tmpdir"));
     vertx.deployVerticle(new MetricsVerticle(), new DeploymentOptions().setConfig(config)).await();
@@ -376,7 +375,7 @@ class MetricsVerticleTest {
   }
 
   @Test
-  @DisplayName("A11: what nobody knows any more is not told as it was")
+  @DisplayName("A11: stale values are not exported")
   void aFigureGoesWithItsSource() {
     playAll();
     deploy();

@@ -13,7 +13,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Origins that stay away: what lay on them is rebuilt elsewhere, and trimmed once they are back.
+/// Tests that shards on an origin that stays down are rebuilt elsewhere, and that the extra copies
+/// are trimmed when it returns.
 @ExtendWith(NodeLogs.class)
 class AbsenceIT {
   private static final Duration LIMIT = Away.LIMIT;
@@ -23,7 +24,7 @@ class AbsenceIT {
   private static final String BUCKET = "away";
   private static final String WIDE = "wide";
 
-  /// Shards of which no copy lies anywhere but on this origin.
+  /// Counts shards that have no copy outside the given origin.
   private static final String LACKING =
       """
       SELECT count(*) FROM segment s CROSS JOIN LATERAL generate_series(0, s.k + s.m - 1) AS i
@@ -32,7 +33,7 @@ class AbsenceIT {
             AND l.state = 'landed' AND l.origin_id <> '%s')
       """;
 
-  /// The wide bucket finds no free domain, and is not meant.
+  /// Excludes the wide bucket, which has no spare failure domain.
   private static final String ON_DISK_3 =
       "SELECT count(*) FROM location l JOIN segment s USING (write_id)"
           + " WHERE s.live AND s.k <> 6 AND l.origin_id = 'disk-3'";
@@ -74,7 +75,7 @@ class AbsenceIT {
   }
 
   @Test
-  @DisplayName("what is absent is rebuilt on free domains, used at once, and trimmed afterwards")
+  @DisplayName("Shards of an out origin are rebuilt in spare domains, serve reads and are trimmed later")
   void absentShardsAreAddedElsewhereAndTrimmedAfterTheReturn() throws Exception {
     try (var store = new Store(node.s3Url())) {
       put(store, BUCKET);
@@ -86,7 +87,7 @@ class AbsenceIT {
       away.awaitZero(LACKING.formatted(4, "disk-3"));
       away.awaitZero(LACKING.formatted(1, "disk-3"));
       assertThat(away.count(TWICE)).isEqualTo(lost);
-      // Redundancy is whole again: two more may go.
+      // Redundancy is restored, so two more origins may fail.
       away.takeAway("disk-1");
       away.takeAway("disk-2");
       assertAllThere(store, BUCKET);
@@ -100,12 +101,12 @@ class AbsenceIT {
       away.awaitZero("SELECT count(*) FROM heal_task WHERE state = 'open'");
       assertAllThere(store, BUCKET);
       assertThat(node.rest().wrong()).isEmpty();
-      assertThat(away.count(ON_DISK_3)).as("what was written first is what stays").isEqualTo(lost);
+      assertThat(away.count(ON_DISK_3)).as("the original copies are retained").isEqualTo(lost);
     }
   }
 
   @Test
-  @DisplayName("NO_SPARE_DOMAIN is told; an origin declared lost is rebuilt without waiting")
+  @DisplayName("An origin marked lost is rebuilt immediately, or NO_SPARE_DOMAIN is reported")
   void whatFindsNoFreeDomainIsTold() throws Exception {
     var rest = node.rest();
     rest.put("/admin/policy/heal", "{\"rebuild_after\":\"never\"}");
@@ -117,7 +118,7 @@ class AbsenceIT {
       away.awaitState("disk-5", "away");
       rest.post("/api/v1/origins/disk-5/lost", "");
       away.awaitState("disk-5", "lost");
-      await("the alarm")
+      await("health error raised")
           .atMost(LIMIT)
           .untilAsserted(() -> {
             var health = rest.get("/status/health").at("/subsystems/heal");
@@ -131,7 +132,7 @@ class AbsenceIT {
       away.bringBack("disk-5");
       rest.put("/admin/policy/heal", "{\"rebuild_after\":\"1s\"}");
       away.awaitState("disk-5", "here");
-      await("the end of the alarm")
+      await("health error cleared")
           .atMost(LIMIT)
           .untilAsserted(() ->
               assertThat(rest.get("/status/health").at("/subsystems/heal/error_message").isNull())

@@ -7,7 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 
-/// Takes origins of a node away and brings them back, and tells what its catalog makes of it.
+/// Simulates origin outages by renaming their directories, and waits for the node to react.
 final class Away {
   static final Duration LIMIT = Duration.ofMinutes(3);
 
@@ -28,15 +28,15 @@ final class Away {
 
   void bringBack(String origin) throws Exception {
     if (Files.exists(place(origin))) {
-      throw new AssertionError(origin + " was made anew");
+      throw new AssertionError(origin + " was recreated while offline");
     }
     Files.move(node.data().resolve(origin + ".away"), place(origin));
     node.rest().post("/api/v1/origins/" + origin + "/check", "");
   }
 
-  /// Waits until every origin is turned to as usual: what has just returned is tried first.
+  /// Waits until all origins are healthy; one that has just returned is on probation at first.
   void awaitWell() {
-    await("all origins are well")
+    await("all origins are healthy")
         .atMost(LIMIT)
         .pollInterval(Duration.ofMillis(200))
         .untilAsserted(() ->

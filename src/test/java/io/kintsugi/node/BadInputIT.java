@@ -30,8 +30,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 import software.amazon.awssdk.services.s3.model.EncodingType;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/// Bad and borderline names, keys, sizes and layouts through the edges of a real node: what is
-/// right is kept to the byte, what is wrong is refused in words, and no row comes of it (F4, F6).
+/// Sends invalid and boundary names, keys, sizes and layouts to a real node. Valid input must
+/// round-trip exactly; invalid input must be rejected without changing the catalog (F4, F6).
 @ExtendWith(NodeLogs.class)
 class BadInputIT {
   private static final int BLOCK_BYTES = 262_080;
@@ -40,7 +40,7 @@ class BadInputIT {
   private static final int CLIENTS = 16;
   private static final String BUCKET = "bad-input";
 
-  /// Everything that a write adds to.
+  /// Row counts of all tables that a write touches.
   private static final String ROWS =
       "SELECT (SELECT count(*) FROM version) || ' ' || (SELECT count(*) FROM object) || ' '"
           + " || (SELECT count(*) FROM segment) || ' ' || (SELECT count(*) FROM location) || ' '"
@@ -68,7 +68,6 @@ class BadInputIT {
     return new CatalogRows(data).read(ROWS).getFirst();
   }
 
-  /// Does all of them at once, a few at a time.
   private static <T> List<T> together(List<Callable<T>> works) throws Exception {
     var done = new ArrayList<T>();
     try (var clients = Executors.newFixedThreadPool(CLIENTS)) {
@@ -81,7 +80,7 @@ class BadInputIT {
 
   @ParameterizedTest
   @CsvSource({"1,2", "2,1", "4,2", "6,2"})
-  @DisplayName("F6: sizes beside every border of blocks, stripes and packs come back to the byte")
+  @DisplayName("F6: sizes around block, stripe and pack boundaries round-trip")
   void sizesBesideEveryBorderComeBack(int k, int m) throws Exception {
     var bucket = "sizes-" + k + "-" + m;
     node.rest().put("/api/v1/buckets/" + bucket, "{\"layout\":{\"k\":" + k + ",\"m\":" + m + "}}");
@@ -125,7 +124,7 @@ class BadInputIT {
   }
 
   @Test
-  @DisplayName("F6: keys of 1024 bytes of any UTF-8 are kept, listed, scanned and removed")
+  @DisplayName("F6: 1024-byte UTF-8 keys can be stored, listed, scanned and deleted")
   void longKeysOfAnyTextAreKept() throws Exception {
     var keys = new ArrayList<String>();
     for (var piece : List.of("a", "é", "金", "𝄞", "\u0001", "\"\\", "%2F", "a/", "<&>", "\uFFFD")) {
@@ -170,7 +169,7 @@ class BadInputIT {
     return text + "x".repeat(KEY_BYTES_MAX - bytes * (KEY_BYTES_MAX / bytes));
   }
 
-  /// Any characters but NUL and halves of pairs.
+  /// Uses any code point except NUL and surrogates.
   private static String random(long seed) {
     var random = new Random(seed);
     var text = new StringBuilder();
@@ -241,7 +240,7 @@ class BadInputIT {
         "...",
         "abcdefghijklmnopqrstuvwxyz-abcdefghijklmnopqrstuvwxyz-0123456789"
       })
-  @DisplayName("F4, F6: no edge makes a bucket that the other could not name")
+  @DisplayName("F4, F6: REST and S3 reject the same bucket names")
   void badNamesOfBucketsAreRefusedByBothEdges(String name) throws Exception {
     var before = new CatalogRows(data).read(BUCKETS);
     var encoded = URLEncoder.encode(name, StandardCharsets.UTF_8).replace("+", "%20");
@@ -258,7 +257,7 @@ class BadInputIT {
     assertThat(new CatalogRows(data).read(BUCKETS)).isEqualTo(before);
   }
 
-  /// Status and body.
+  /// Returns the status code followed by the body.
   private static String rest(String method, String path, String body) throws Exception {
     try (var http = HttpClient.newHttpClient()) {
       var request =
@@ -289,7 +288,7 @@ class BadInputIT {
         "{\"k\":1e400,\"m\":2}",
         "\"6+2\""
       })
-  @DisplayName("F4: an absurd k+m is refused and no bucket comes to be")
+  @DisplayName("F4: an invalid k+m layout creates no bucket")
   void absurdLayoutsAreRefused(String layout) throws Exception {
     var before = new CatalogRows(data).read(BUCKETS);
     var response = rest("PUT", "/api/v1/buckets/absurd", "{\"layout\":" + layout + "}");
@@ -298,7 +297,7 @@ class BadInputIT {
   }
 
   @Test
-  @DisplayName("F6: more parity than there are origins is 503 for each write, and leaves nothing")
+  @DisplayName("F6: writes fail with 503 and leave no rows if the layout needs more origins")
   void aLayoutThatNoOriginsCanHoldRefusesWrites() throws Exception {
     node.rest().put("/api/v1/buckets/too-wide", "{\"layout\":{\"k\":16,\"m\":8}}");
     var before = rows();

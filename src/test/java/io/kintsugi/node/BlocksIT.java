@@ -27,12 +27,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// C4: blocks by CID on a running node: coded, scanned and healed like any object.
+/// Tests that content-addressed blocks are erasure-coded, scanned and healed like objects (C4).
 @ExtendWith(NodeLogs.class)
 class BlocksIT {
   private static final ObjectMapper JSON = new ObjectMapper();
 
-  /// Enough for a file of its own on each origin.
+  /// Large enough to be stored in shard files instead of packs.
   private static final int LARGE_BYTES = 300_000;
 
   private static final Duration LIMIT = Duration.ofSeconds(60);
@@ -109,19 +109,19 @@ class BlocksIT {
   }
 
   @Test
-  @DisplayName("C4: a damaged block is never returned; it is mended, or whole once put again")
+  @DisplayName("C4: a corrupt block is never returned, and is restored by healing or another PUT")
   void aDamagedBlockIsNeverReturned() throws Exception {
     var block = random(2, LARGE_BYTES);
     var cid = put(block);
-    // A write may go without a straggler, which is made up for afterwards.
+    // A write may skip a slow origin, whose shard is healed afterwards.
     node.rest().awaitWhole();
     var shards = new Disk(data).shards(".blocks", cid.text());
     assertThat(shards).hasSize(8);
     flip(shards.get(0));
     flip(shards.get(3));
     assertThat(call("GET", "/" + cid.text()).body()).isEqualTo(block);
-    // What a read met is reported a moment after its answer.
-    await("both are mended")
+    // A read reports damage shortly after it responds.
+    await("both shards are healed")
         .atMost(LIMIT)
         .untilAsserted(() ->
             assertThat(new Disk(data).shards(".blocks", cid.text()))
@@ -136,7 +136,7 @@ class BlocksIT {
     try {
       response = call("GET", "/" + cid.text());
     } catch (java.io.IOException e) {
-      assertThat(e).as("an answer that breaks off").isNotNull();
+      assertThat(e).as("aborted response").isNotNull();
     }
     if (response != null) {
       assertThat(response.statusCode()).isGreaterThanOrEqualTo(500);
@@ -153,7 +153,7 @@ class BlocksIT {
   }
 
   @Test
-  @DisplayName("C4: the bucket of blocks is the system's, and S3 clients do not see it")
+  @DisplayName("C4: the block bucket is hidden from S3 clients")
   void theBucketOfBlocksIsTheSystems() throws Exception {
     put("hidden".getBytes(UTF_8));
     try (var store = new Store(node.s3Url())) {

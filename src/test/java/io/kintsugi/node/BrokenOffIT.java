@@ -19,9 +19,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Bodies that are never what their heads say, sent to a real node: the right answer, and nothing
-/// is left behind: no rows, no open files, no memory, and no file that a collection could never
-/// remove (F2, F6).
+/// Sends bodies that do not match their Content-Length. The node must respond correctly and leak no
+/// rows, descriptors, memory or files that garbage collection cannot delete (F2, F6).
 @ExtendWith(NodeLogs.class)
 class BrokenOffIT {
   private static final int CLIENTS = 16;
@@ -29,7 +28,7 @@ class BrokenOffIT {
   private static final long HEAP_GROWTH_MAX = 48L << 20;
   private static final String BUCKET = "broken-off";
 
-  /// Everything that a write adds to.
+  /// Row counts of all tables that a write touches.
   private static final String ROWS =
       "SELECT (SELECT count(*) FROM version) || ' ' || (SELECT count(*) FROM object) || ' '"
           + " || (SELECT count(*) FROM segment) || ' ' || (SELECT count(*) FROM location) || ' '"
@@ -43,8 +42,8 @@ class BrokenOffIT {
 
   @BeforeAll
   static void startNode() throws Exception {
-    // A client that owes a move is given up sooner than in life, but not while the JDK may use its
-    // connection again, which it does for 5 s; and sessions tell more often how far they have come.
+    // Shorten the idle timeout, but keep it above the JDK's 5 s keep-alive. The shorter lease makes
+    // write sessions report their progress more often.
     var verticles =
         Files.readString(Path.of("verticles.json"))
             .replace("s3.S3Verticle\",", "s3.S3Verticle\", \"config\": {\"idleMillis\": 7000},")
@@ -68,7 +67,6 @@ class BrokenOffIT {
     return new CatalogRows(data).read(ROWS).getFirst();
   }
 
-  /// Does all of them at once, a few at a time.
   private static <T> List<T> together(List<Callable<T>> works) throws Exception {
     var done = new ArrayList<T>();
     try (var clients = Executors.newFixedThreadPool(CLIENTS)) {
@@ -80,7 +78,7 @@ class BrokenOffIT {
   }
 
   @Test
-  @DisplayName("F6: a length beyond all bounds is refused before a byte is taken")
+  @DisplayName("F6: an excessive length is rejected before the body is read")
   void absurdLengthsAreRefused() throws Exception {
     var before = rows();
     for (var length : List.of("5497558138880", "5368709121")) {
@@ -109,7 +107,7 @@ class BrokenOffIT {
   }
 
   @Test
-  @DisplayName("F2: 5 GiB declared, a little sent: nothing comes to be, nothing is left")
+  @DisplayName("F2: a truncated 5 GiB upload creates no object and leaks nothing")
   void aBodyThatStopsEarlyLeavesNothing() throws Exception {
     var before = rows();
     var url = HalfPut.presigned(node.s3Url(), BUCKET, "early");
@@ -124,7 +122,7 @@ class BrokenOffIT {
   }
 
   @Test
-  @DisplayName("F2: clients that stall are told so, given up, and leave nothing")
+  @DisplayName("F2: stalled clients get RequestTimeout and leak nothing")
   void clientsThatStallLeaveNothing() throws Exception {
     var before = rows();
     List<String> responses =
@@ -156,7 +154,7 @@ class BrokenOffIT {
   }
 
   @Test
-  @DisplayName("F2: hundreds of clients that vanish leave no rows, no memory and no files for ever")
+  @DisplayName("F2: hundreds of disconnecting clients leak no rows, memory or files")
   void clientsThatVanishLeaveNothing() throws Exception {
     try (var store = new Store(node.s3Url())) {
       store.put(BUCKET, "there", Store.bytes(1, 1_000_000));
@@ -172,8 +170,8 @@ class BrokenOffIT {
     assertThat(together(works)).containsOnly(true);
     nothingIsLeft();
     assertThat(rows()).isEqualTo(before);
-    assertThat(node.heapBytes() - heapBefore).as("heap gained").isLessThan(HEAP_GROWTH_MAX);
-    // Whoever had kept a permit would be missed now: they all want much at once.
+    assertThat(node.heapBytes() - heapBefore).as("heap growth").isLessThan(HEAP_GROWTH_MAX);
+    // These large concurrent writes would stall if memory permits had leaked.
     try (var store = new Store(node.s3Url())) {
       var puts = new ArrayList<Callable<Boolean>>();
       for (int i = 0; i < 8; i++) {
@@ -195,15 +193,14 @@ class BrokenOffIT {
     try (var put = HalfPut.begin(url, "" + declared)) {
       put.send(new byte[number % 3 == 0 ? 50_000 : 2_500_000]);
     } catch (IOException e) {
-      // It was told to slow down before it could vanish.
+      // The node rejected the request with SlowDown before the client disconnected.
       return true;
     }
     return true;
   }
 
-  /// No write is under way any more, and no shard is open for writing.
   private static void nothingIsLeft() {
-    await("no write under way")
+    await("no write in flight")
         .atMost(Duration.ofSeconds(60))
         .untilAsserted(() -> {
           assertThat(node.openFiles(data.resolve("origins")))
@@ -217,7 +214,7 @@ class BrokenOffIT {
         });
   }
 
-  /// The low water of the sessions passes what was given up, while the node lives.
+  /// Waits for the sessions' low-water marks to pass the abandoned writes, without a restart.
   private static void collectable() {
     await("all files accounted for")
         .atMost(Duration.ofSeconds(60))

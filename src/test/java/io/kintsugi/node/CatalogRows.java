@@ -8,7 +8,7 @@ import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
 
-/// What a node's catalog has written down, read from beside it: for what no edge tells.
+/// Queries a running node's database directly, for state that no API exposes.
 final class CatalogRows {
   private final Path data;
 
@@ -16,7 +16,7 @@ final class CatalogRows {
     this.data = data;
   }
 
-  /// The first column of every row, as text.
+  /// Returns the first column of each row as text.
   List<String> read(String query) throws IOException, SQLException {
     var address =
         io.kintsugi.sql.PgConnectionConfig.parse(

@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/// aws, rclone and restic as they are packaged, told where a node is.
+/// Runs the installed aws, rclone and restic commands against a node.
 final class Clients {
   private final RunningNode node;
   private final Path work;
@@ -37,12 +37,11 @@ final class Clients {
         .with("PYTHONUTF8", "1");
   }
 
-  /// What aws said; it must end well.
+  /// Runs aws, asserts success and returns its output.
   String aws(String... words) throws Exception {
     return awsCommand().succeed(awsWords(words));
   }
 
-  /// How aws ended.
   Command.Ended tryAws(String... words) throws Exception {
     return awsCommand().run(awsWords(words));
   }
@@ -53,7 +52,7 @@ final class Clients {
     return all.toArray(String[]::new);
   }
 
-  /// What rclone said of the remote `kintsugi:`; it must end well.
+  /// Runs rclone with the node as remote `kintsugi:`, asserts success and returns its output.
   String rclone(String... words) throws Exception {
     var config = work.resolve("rclone.conf");
     Files.writeString(
@@ -77,7 +76,7 @@ final class Clients {
         .succeed(all.toArray(String[]::new));
   }
 
-  /// What restic said of its repository in the bucket `backups`; it must end well.
+  /// Runs restic on the bucket `backups`, asserts success and returns its output.
   String restic(String... words) throws Exception {
     var all = new ArrayList<>(List.of("restic", "--cache-dir", work.resolve("cache").toString()));
     all.addAll(Arrays.asList(words));

@@ -24,7 +24,7 @@ import software.amazon.awssdk.services.s3.model.CompletedPart;
 import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/// F6: the clients people already have put, get, list, copy and delete objects.
+/// Tests put, get, list, copy and delete with aws, rclone, restic, curl and the AWS SDK (F6).
 @ExtendWith(NodeLogs.class)
 class ClientsIT {
   private static final int LARGE_BYTES = 20_000_000;
@@ -129,9 +129,9 @@ class ClientsIT {
     var tree = tree();
     var there = "kintsugi:rclone-round/t";
     rclone("mkdir", "kintsugi:rclone-round");
-    // It makes sure of the bucket before it copies, too.
+    // rclone also creates the bucket before each copy, so repeating it must succeed.
     rclone("mkdir", "kintsugi:rclone-round");
-    // Multipart from 5 MiB on, so that the large file goes in parts.
+    // Lower the threshold so that the large file uses multipart upload.
     rclone("copy", "--s3-upload-cutoff", "5Mi", "--s3-chunk-size", "5Mi", tree.toString(), there);
     assertThat(rclone("check", "--download", tree.toString(), there)).contains("0 differences");
     assertThat(rclone("check", tree.toString(), there)).contains("0 differences");
@@ -246,7 +246,7 @@ class ClientsIT {
     return aws("presign", "s3://aws-presigned/" + key, "--expires-in", "" + seconds).strip();
   }
 
-  /// What curl got, and behind it the status.
+  /// Returns the response body followed by the status code.
   private String curl(String... words) throws Exception {
     var all = new ArrayList<>(java.util.List.of("curl", "-sS", "-w", " %{http_code}"));
     all.addAll(Arrays.asList(words));
@@ -276,7 +276,7 @@ class ClientsIT {
     assertThat(curl(url)).as("nothing was changed").isEqualTo("hello 200");
 
     assertThat(curl(url.replaceAll("\\?.*", "?AWSAccessKeyId=kintsugi&Expires=1&Signature=x")))
-        .as("version 2, as older clients sign unless they are told not to")
+        .as("signature version 2, the default of older clients")
         .contains("InvalidRequest", "AWS4-HMAC-SHA256")
         .endsWith(" 400");
     var brief = presign("a b", 1);

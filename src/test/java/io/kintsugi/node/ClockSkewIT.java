@@ -23,9 +23,11 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.core.exception.SdkException;
 
-/// T18: the clock jumps by hours, on and back, in the middle of puts, graces, leases, heals and
-/// scans. The clock that counts is PostgreSQL's, and it has jumped if all that it ever wrote down
-/// is older or younger by as much; what the journal holds of the changes is no time of day.
+/// Moves the clock forward and backward by hours during writes, grace periods, leases, heals and
+/// scans (T18).
+///
+/// PostgreSQL's clock is authoritative, so a jump is simulated by shifting all stored timestamps
+/// the opposite way. The change log is excluded because it is not ordered by time.
 @ExtendWith(NodeLogs.class)
 class ClockSkewIT {
   private static final String BUCKET = "timeless";
@@ -49,7 +51,7 @@ class ClockSkewIT {
   }
 
   @Test
-  @DisplayName("T18: a clock that jumps loses nothing, and collects nothing before its grace")
+  @DisplayName("T18: clock jumps cause no data loss and no early garbage collection")
   void aClockThatJumpsByHoursLosesNothingAndCollectsNothingEarly() throws Exception {
     Set<Path> dead;
     try (var store = new Store(node.s3Url())) {
@@ -68,7 +70,7 @@ class ClockSkewIT {
 
     jumpInAPut(5);
     assertAllThere();
-    assertThat(files()).as("dead for 5 hours of a grace of 24").containsAll(dead);
+    assertThat(files()).as("garbage 5 hours into a 24-hour grace period").containsAll(dead);
 
     jump(-10);
     collect();
@@ -78,11 +80,11 @@ class ClockSkewIT {
     node.restart();
     assertAllThere();
     node.rest().awaitScan(node.rest().startScan("Deep"));
-    assertThat(node.rest().wrong()).as("5 hours before what is written down").isEmpty();
-    assertThat(files()).as("dead in 5 hours").containsAll(dead);
+    assertThat(node.rest().wrong()).as("issues with the clock 5 hours behind").isEmpty();
+    assertThat(files()).as("garbage with a future timestamp").containsAll(dead);
 
     jump(35);
-    await("what is dead for longer than the grace has gone")
+    await("garbage older than the grace period is deleted")
         .atMost(LIMIT)
         .ignoreExceptions()
         .untilAsserted(() -> {
@@ -91,14 +93,13 @@ class ClockSkewIT {
         });
     assertAllThere();
     assertThat(files()).containsAll(live());
-    // What was refused in a jump may have left shards, which are nobody's after their grace.
+    // A write rejected during a jump may have left orphan shards.
     assertThat(node.rest().wrong())
-        .as("30 hours on")
+        .as("issues after 30 hours")
         .allMatch(issue -> issue.contains("OrphanShards"));
   }
 
-  /// The lease of the put's session is over from one moment to the next. It is told that it failed,
-  /// or is there.
+  /// The jump expires the write session's lease. The PUT must either succeed or leave no object.
   private void jumpInAPut(int hours) throws Exception {
     var body = Store.bytes(6, FILE_BYTES);
     int status =
@@ -120,7 +121,7 @@ class ClockSkewIT {
     }
   }
 
-  /// Everything can be read, and written: the last word wins, whatever time it is.
+  /// Also asserts that writes work and that the last write wins, regardless of the clock.
   private void assertAllThere() {
     try (var store = new Store(node.s3Url())) {
       await("a write under a new session")
@@ -166,7 +167,6 @@ class ClockSkewIT {
         .until(() -> !node.rest().get("/api/v1/collection").required("running").asBoolean());
   }
 
-  /// The clock goes on by so many hours, or back.
   private void jump(int hours) throws Exception {
     var columns =
         new CatalogRows(data)
@@ -180,7 +180,7 @@ class ClockSkewIT {
                     + " AND c.data_type = 'timestamp with time zone' AND c.table_name <> 'change'"
                     + " GROUP BY c.table_name");
     assertThat(columns).hasSizeGreaterThan(8);
-    await("a moment in which the clock can jump")
+    await("timestamps shifted")
         .atMost(LIMIT)
         .ignoreExceptionsInstanceOf(SQLException.class)
         .until(() -> {
@@ -206,7 +206,6 @@ class ClockSkewIT {
     return new TreeSet<>(new Disk(data).sizes().keySet());
   }
 
-  /// The files of what lives.
   private Set<Path> live() throws Exception {
     var names =
         Set.copyOf(

@@ -17,8 +17,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.core.sync.RequestBody;
 
-/// What was overwritten, deleted, aborted or left behind goes away after the grace, and nothing
-/// else does (T12, E9). The grace is of seconds here, and the node dies once on the way.
+/// Tests that overwritten, deleted, aborted and orphaned data, and nothing else, is deleted after
+/// the grace period, even across a crash (T12, E9).
 @ExtendWith(NodeLogs.class)
 class CollectIT {
   private static final String BUCKET = "kept";
@@ -48,13 +48,13 @@ class CollectIT {
         delete(store, "deleted");
         bringBackTheStaleOrigin(node);
         node.rest().awaitScan(node.rest().startScan("Quick"));
-        await("only what is live lies there")
+        await("only live data remains")
             .atMost(LIMIT)
             .pollInterval(Duration.ofMillis(200))
-            // A file may go while the folders are walked.
+            // Files may be deleted during the walk.
             .ignoreExceptions()
             .untilAsserted(this::assertOnlyWhatIsLive);
-        assertThat(node.rest().wrong()).as("what a scan of every byte finds").isEmpty();
+        assertThat(node.rest().wrong()).as("deep scan issues").isEmpty();
         for (var object : live.entrySet()) {
           assertThat(store.get(BUCKET, object.getKey())).isEqualTo(object.getValue());
         }
@@ -64,7 +64,6 @@ class CollectIT {
     }
   }
 
-  /// The node as it is, but for a grace of seconds.
   private Path quick() throws IOException {
     var all = new JsonObject(Files.readString(Path.of("verticles.json")));
     var verticles = all.getJsonObject("verticles");
@@ -113,7 +112,7 @@ class CollectIT {
         .abortMultipartUpload(a -> a.bucket(BUCKET).key("aborted").uploadId(upload.uploadId()));
   }
 
-  /// As a write leaves them that died before its commit: whole shards under another attempt.
+  /// Simulates a write that crashed before its commit: complete shards with another attempt id.
   private void leaveOrphans() throws Exception {
     for (var shard : new Disk(data).shards(BUCKET, "overwritten")) {
       var name = shard.getFileName().toString();
@@ -131,11 +130,10 @@ class CollectIT {
     return data.resolveSibling(data.getFileName() + "-disk-3");
   }
 
-  /// It missed deletes and overwrites. All that the others confirmed, and still every row stays
-  /// until it is back.
+  /// The origin missed deletes and overwrites. Their rows must be retained until it returns.
   private void bringBackTheStaleOrigin(RunningNode node) throws Exception {
     var rows = new CatalogRows(data);
-    await("only the one that is away has not confirmed")
+    await("only the offline origin has pending garbage")
         .atMost(LIMIT)
         .pollInterval(Duration.ofMillis(200))
         .untilAsserted(() ->
@@ -144,7 +142,7 @@ class CollectIT {
     assertThat(rows.read("SELECT key FROM version WHERE died_at IS NOT NULL"))
         .contains("deleted", "overwritten");
     try (var left = Files.walk(origin())) {
-      assertThat(left.filter(Files::isRegularFile)).as("a blank place").isEmpty();
+      assertThat(left.filter(Files::isRegularFile)).as("files in the recreated directory").isEmpty();
     } catch (java.nio.file.NoSuchFileException e) {
       assertThat(origin()).doesNotExist();
     }

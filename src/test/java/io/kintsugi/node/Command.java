@@ -10,11 +10,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/// A program that people already have, run to its end.
+/// Runs an external program with a timeout and captures its output.
 final class Command {
   private static final long LIMIT_SECONDS = 300;
 
-  /// How it ended, and all it said.
   record Ended(int code, String output) {}
 
   private final Path workDirectory;
@@ -37,7 +36,7 @@ final class Command {
             .redirectErrorStream(true)
             .redirectOutput(output.toFile())
             .redirectInput(ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()));
-    // Whatever the one who runs the tests has set for clouds and nodes is not meant for these.
+    // Do not inherit the developer's cloud, proxy or node settings.
     builder
         .environment()
         .keySet()
@@ -51,13 +50,13 @@ final class Command {
     if (!process.waitFor(LIMIT_SECONDS, TimeUnit.SECONDS)) {
       process.destroyForcibly().waitFor();
       throw new AssertionError(
-          String.join(" ", words) + " does not end:\n" + Files.readString(output));
+          String.join(" ", words) + " timed out:\n" + Files.readString(output));
     }
     return new Ended(
         process.exitValue(), new String(Files.readAllBytes(output), StandardCharsets.UTF_8));
   }
 
-  /// What it said; it must end well.
+  /// Asserts exit code 0 and returns the output.
   String succeed(String... words) throws Exception {
     var ended = run(words);
     assertThat(ended.code()).as("%s\n%s", String.join(" ", words), ended.output()).isZero();

@@ -18,8 +18,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Packs of which little lives are rewritten while objects come and go, and their space comes back
-/// after the grace (T13, E9). The grace is of seconds here, and the node dies in the middle.
+/// Tests that sparse packs are compacted during writes and deletes, and that their space is
+/// reclaimed after the grace period, even across a crash (T13, E9).
 @ExtendWith(NodeLogs.class)
 class CompactIT {
   private static final String BUCKET = "kept";
@@ -48,7 +48,7 @@ class CompactIT {
             delete(store, i);
           }
         }
-        await("some rows have left").atMost(LIMIT).until(() -> left(old) < OBJECTS * 3 / 6);
+        await("compaction has moved some records").atMost(LIMIT).until(() -> left(old) < OBJECTS * 3 / 6);
       }
       node.killJvm();
       node.restart();
@@ -57,17 +57,17 @@ class CompactIT {
           put(store, i, 1000 + i);
           delete(store, i + 20);
         }
-        await("the old packs are gone, those of the middle life too")
+        await("all unreferenced packs are deleted")
             .atMost(LIMIT)
             .pollInterval(Duration.ofMillis(200))
-            // A file may go while the folders are walked.
+            // Files may be deleted during the walk.
             .ignoreExceptions()
             .untilAsserted(() -> {
               assertThat(packs()).doesNotContainAnyElementsOf(old);
               assertOnlyWhatIsLive();
             });
         assertThat(bytes()).isLessThan(before / 2);
-        assertThat(node.rest().wrong()).as("what a scan of every byte finds").isEmpty();
+        assertThat(node.rest().wrong()).as("deep scan issues").isEmpty();
         for (var object : live.entrySet()) {
           assertThat(store.get(BUCKET, object.getKey())).isEqualTo(object.getValue());
         }
@@ -124,7 +124,7 @@ class CompactIT {
             .getFirst());
   }
 
-  /// Of all origins, in quarantine too.
+  /// Returns the pack names on all origins, including quarantined packs.
   private Set<String> packs() throws IOException {
     var found = new TreeSet<String>();
     for (var path : files()) {

@@ -64,15 +64,14 @@ import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 
-/// What a node does, and at which passing of which point it dies of it.
+/// One scenario of [CrashPointsIT]: a workload and the crash point at which the node is killed.
 ///
-/// @param passing the n-th time that the process comes there
-/// @param lost the catalog goes with it, and is rebuilt from the origins (G1)
+/// @param hit the node crashes the n-th time it reaches the point
+/// @param losesCatalog whether the database is also deleted and rebuilt from the origins (G1)
 record CrashCase(Work work, CrashPoint point, int passing, boolean lost) {
-  /// Shards of a segment in files: 6+2. Some points are passed once for each.
+  /// Segments use a 6+2 layout, and some points are hit once per shard.
   private static final int DATA_SHARDS = 6;
 
-  /// What clients ask for meanwhile.
   enum Work {
     PUT_FILE,
     PUT_SMALL,
@@ -87,13 +86,12 @@ record CrashCase(Work work, CrashPoint point, int passing, boolean lost) {
     COMPACT,
     STOP;
 
-    /// What has died goes within seconds, and only when it is asked for.
+    /// Whether the workload needs a short grace period and manually triggered GC.
     boolean collects() {
       return this == COLLECT || this == COMPACT;
     }
   }
 
-  /// All cases.
   static List<CrashCase> matrix() {
     var cases = new ArrayList<CrashCase>();
     for (var work : List.of(Work.PUT_FILE, Work.OVERWRITE_FILE)) {
@@ -176,7 +174,7 @@ record CrashCase(Work work, CrashPoint point, int passing, boolean lost) {
     }
   }
 
-  /// The points that need a fault of a disk, or a tree, to be passed; they have tests of their own.
+  /// Points that need a disk fault or a federated bucket.
   static EnumSet<CrashPoint> elsewhere() {
     return EnumSet.of(
         CrashPoint.PACK_POISONED,
@@ -186,12 +184,11 @@ record CrashCase(Work work, CrashPoint point, int passing, boolean lost) {
         CrashPoint.TREE_BURIED);
   }
 
-  /// The same, later: a start passes some points too.
+  /// Delays the crash, because startup also hits some points.
   CrashCase after(int passings) {
     return new CrashCase(work, point, passing + passings, lost);
   }
 
-  /// What the node is told.
   String armed() {
     return point.word() + ":" + passing;
   }

@@ -19,8 +19,7 @@ import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.model.CompletedPart;
 
-/// The clients of one round: what is there before the node is started to die, and what they ask for
-/// until it has.
+/// Generates the data, damage and client requests for one round of [CrashPointsIT].
 final class CrashLoad {
   static final String BUCKET = "crash";
   private static final int CLIENTS = 4;
@@ -58,7 +57,7 @@ final class CrashLoad {
     };
   }
 
-  /// Puts what the work needs, on a node that lives.
+  /// Writes the objects that the workload needs, before the crash point is armed.
   void prepare(Store store) {
     for (int client = 0; client < CLIENTS; client++) {
       switch (work) {
@@ -94,7 +93,7 @@ final class CrashLoad {
     }
   }
 
-  /// Damages what is to be healed, while no node runs.
+  /// Injects the workload's damage. The node must be stopped.
   void damage(Path data) throws IOException, SQLException {
     if (work == Work.HEAL_FILE) {
       var shards = new Disk(data).shards(BUCKET);
@@ -116,8 +115,8 @@ final class CrashLoad {
     }
   }
 
-  /// As a write leaves them that died before its commit: whole shards under another attempt. One
-  /// shard that is needed lies in quarantine, as a collection may never leave it.
+  /// Simulates a write that crashed before its commit: complete shards with another attempt id.
+  /// Also quarantines a live shard, which GC must restore.
   private static void leaveOrphans(Path data, List<Path> shards) throws IOException, SQLException {
     for (var shard : shards) {
       var name = shard.getFileName().toString();
@@ -128,7 +127,7 @@ final class CrashLoad {
     var live =
         new CatalogRows(data)
             .read("SELECT replace(write_id::text, '-', '') FROM segment WHERE live");
-    // What was overwritten lies there too, and may go.
+    // Skip the shards of the overwritten version, which are garbage.
     var needed =
         shards.stream()
             .filter(shard -> live.contains(shard.getFileName().toString().split("\\.", 2)[0]))
@@ -139,7 +138,7 @@ final class CrashLoad {
     Files.move(needed, quarantine.resolve(needed.getFileName()));
   }
 
-  /// All but one copy of a small object.
+  /// Corrupts all but one replica of a packed object.
   private static void overwriteCopies(Path data, String key) throws IOException, SQLException {
     var places =
         new CatalogRows(data)
@@ -158,8 +157,7 @@ final class CrashLoad {
     }
   }
 
-  /// Deletes what the round has put but for the first client's, so that the next does not take
-  /// longer.
+  /// Deletes this round's objects, except the first client's, to keep later rounds fast.
   void leaveOne(Store store) {
     var mine = "round-" + round + "/";
     var kept = mine + work + "/0-";
@@ -168,19 +166,19 @@ final class CrashLoad {
         .forEach(key -> delete(store, key));
   }
 
-  /// Whether the node died of what it was asked for, and not of its start.
+  /// False if the node crashed during startup, before any request.
   boolean hasBegun() {
     return asked.get() > 0;
   }
 
-  /// Has all damage found: a node that died before its scan came to it does not know of it.
+  /// Scans again, because the node may have crashed before it found all the damage.
   void find(RunningNode node) throws Exception {
     if (work == Work.HEAL_FILE || work == Work.HEAL_SMALL) {
       node.rest().awaitScan(node.rest().startScan("Deep"));
     }
   }
 
-  /// Asks until the node is gone, or has answered more than it should have.
+  /// Sends requests until the node crashes or the workload is exhausted.
   void run(RunningNode node) throws Exception {
     switch (work) {
       case HEAL_FILE, HEAL_SMALL -> {
@@ -205,25 +203,25 @@ final class CrashLoad {
     }
   }
 
-  /// It may be gone before it has answered, for the healer needs nobody to ask it.
+  /// Healing starts automatically, so the node may crash before it responds.
   private static void scan(RunningNode node) throws InterruptedException {
     try {
       node.rest().startScan("Deep");
     } catch (InterruptedException e) {
       throw e;
     } catch (Exception e) {
-      // It came to its point before it answered; whether it did is asked later.
+      // The node crashed before responding; the caller verifies the exit code.
       node.awaitEnd(Duration.ofSeconds(5));
     }
   }
 
-  /// A look at all names first, else nobody knows of those in no row; then pass after pass.
+  /// Scans to discover orphans, then triggers GC passes until the node crashes.
   private void collect(RunningNode node) throws InterruptedException {
     long limit = System.nanoTime() + COLLECTION_LIMIT.toNanos();
     try {
       runCollection(node);
       if (work == Work.COLLECT) {
-        // A scan would have rebuilt elsewhere what is to be brought back from quarantine.
+        // Let GC restore the quarantined shard first; a scan would cause it to be rebuilt instead.
         while (System.nanoTime() < limit && isAnythingQuarantined(node.data())) {
           node.awaitEnd(Duration.ofMillis(200));
           runCollection(node);
@@ -237,7 +235,7 @@ final class CrashLoad {
     } catch (InterruptedException e) {
       throw e;
     } catch (Exception e) {
-      // It came to its point before it answered.
+      // The node crashed before responding; the caller verifies the exit code.
       node.awaitEnd(Duration.ofSeconds(5));
     }
   }
@@ -272,7 +270,7 @@ final class CrashLoad {
       }
       clients.shutdown();
       if (!clients.awaitTermination(60, TimeUnit.SECONDS)) {
-        throw new AssertionError("a client still waits for its answer");
+        throw new AssertionError("A client is still waiting for a response");
       }
     }
   }
@@ -289,7 +287,7 @@ final class CrashLoad {
       try {
         step(store, client, step);
       } catch (SdkException e) {
-        // Not answered. After the end of the node every further question ends so.
+        // The node has crashed.
         return;
       }
     }

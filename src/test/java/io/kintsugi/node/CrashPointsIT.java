@@ -24,12 +24,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// T5, T6: a node is killed at named points of what it does, and restarted. What was acknowledged
-/// is there byte for byte, what was not is old or new and never mixed, what was deleted stays so, a
-/// scan of every byte finds nothing, and no file is left that nothing accounts for.
+/// Kills a node at named crash points and restarts it (T5, T6). Acknowledged writes and deletes
+/// must persist, unacknowledged ones must be atomic, a deep scan must be clean and no file may
+/// leak.
 ///
-/// A few points chosen by a seed; all of them with `-Dkintsugi.points=all`, those that begin with a
-/// word with `-Dkintsugi.points=HEAL_FILE@move`.
+/// Runs a seeded sample by default. Use `-Dkintsugi.points=all` for every case, or a pattern such
+/// as `-Dkintsugi.points=HEAL_FILE@move`.
 @ExtendWith(NodeLogs.class)
 class CrashPointsIT {
   private static final String POINTS = System.getProperty("kintsugi.points", "some");
@@ -45,7 +45,7 @@ class CrashPointsIT {
   private boolean rebuilt;
 
   @Test
-  @DisplayName("T5, T6: killed at named points: old or new, never mixed, nothing lost")
+  @DisplayName("T5, T6: writes are atomic and durable at every crash point")
   void aNodeThatDiesAnywhereLosesNothingThatItAcknowledged() throws Exception {
     var cases = cases();
     assertThat(cases).isNotEmpty();
@@ -119,8 +119,7 @@ class CrashPointsIT {
       load.leaveOne(store);
     }
     System.out.printf(
-        "%s: killed after %d ms, %d of %d objects unknown, serving %d ms later, proven in %d ms,"
-            + " %d files of ended sessions without a row%n",
+        "%s: killed after %d ms, %d of %d objects unacknowledged, serving %d ms later, verified in %d ms, %d orphans%n",
         one,
         (killed - begin) / NANOS_PER_MILLI,
         unanswered,
@@ -130,21 +129,21 @@ class CrashPointsIT {
         orphans);
   }
 
-  /// A start writes too, so that some points are passed before anybody asks for anything. Where all
-  /// points are tried, the node dies of that first.
+  /// Startup also hits some points. When cases are selected explicitly, those crashes are exercised
+  /// first.
   private static void die(RunningNode node, CrashCase one, CrashLoad load) throws Exception {
     for (int passings = 0; passings < PASSINGS_AT_START_MAX; passings++) {
       var armed = ALL ? one.after(passings).armed() : one.armed() + ":serving";
       if (node.restartToDie(armed)) {
         load.run(node);
       }
-      assertThat(node.awaitEnd(TIMEOUT)).as("the node came to %s", one).isTrue();
-      assertThat(node.exitCode()).as("how the node ended at %s", one).isEqualTo(KILLED);
+      assertThat(node.awaitEnd(TIMEOUT)).as("node reached %s", one).isTrue();
+      assertThat(node.exitCode()).as("exit code at %s", one).isEqualTo(KILLED);
       if (load.hasBegun()) {
         return;
       }
     }
-    throw new AssertionError("the node always died of its start and never of " + one);
+    throw new AssertionError("The node always crashed during startup, never in " + one);
   }
 
   private void loseCatalog(RunningNode node) throws Exception {
@@ -156,7 +155,7 @@ class CrashPointsIT {
   private static void rebuild(RunningNode node) throws Exception {
     assertThat(node.rest().get("/admin/catalog").path("state").asText()).isEqualTo("lost");
     node.rest().post("/admin/catalog/rebuild", "{}");
-    await("the catalog in use")
+    await("catalog fence lifted")
         .atMost(Duration.ofSeconds(60))
         .until(() -> node.rest().get("/admin/catalog").path("state").asText().equals("free"));
   }
@@ -165,7 +164,7 @@ class CrashPointsIT {
     return data.resolveSibling(data.getFileName() + "-verticles.json");
   }
 
-  /// The node as it is, but that what has died goes after a second, and when it is asked for.
+  /// GC workloads get a one-second grace period and no scheduled passes.
   private void setPace(boolean collects) throws IOException {
     var all = new JsonObject(Files.readString(Path.of("verticles.json")));
     if (collects) {
@@ -185,9 +184,9 @@ class CrashPointsIT {
     Files.writeString(verticles(), all.encodePrettily());
   }
 
-  /// What was begun is ended: nothing dead is left, and nothing in quarantine.
+  /// Triggers GC until no garbage or quarantined file remains.
   private void collectAll(RunningNode node) {
-    await("the end of what was begun")
+    await("GC complete")
         .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(200))
         .ignoreExceptions()
@@ -215,9 +214,9 @@ class CrashPointsIT {
     try (var store = new Store(node.s3Url())) {
       assertThat(expected.wrong(store)).as("objects after %s", one).isEmpty();
     }
-    assertThat(node.rest().wrong()).as("what a scan of every byte finds after %s", one).isEmpty();
+    assertThat(node.rest().wrong()).as("deep scan issues after %s", one).isEmpty();
     var found = Strays.find(data, died, rebuilt);
-    assertThat(found.strays()).as("files that nothing accounts for after %s", one).isEmpty();
+    assertThat(found.strays()).as("leaked files after %s", one).isEmpty();
     return found.orphans();
   }
 }

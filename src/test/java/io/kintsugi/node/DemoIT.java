@@ -7,8 +7,8 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// The demonstration as a user calls it, from what the build has packed and with nothing prepared:
-/// once with the JDK's own files, as it comes, and once with a few odd ones.
+/// Runs `bin/kintsugi demo` from the packaged build, with its default input and with unusual file
+/// names and sizes.
 class DemoIT {
   private static final int FILES = 24;
   private static final int LOST = 10;

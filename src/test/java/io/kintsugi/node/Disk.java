@@ -14,11 +14,11 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 
-/// What lies below a node's origins, for a test with a hammer.
+/// Locates shard files on a node's local origins, so tests can inspect or damage them.
 final class Disk {
   private static final int FOOTER_AT_MOST = 8192;
 
-  /// As a file is named; what was abandoned on its way may lie there too, but stands in no row.
+  /// File names known to the catalog, which excludes those of abandoned writes.
   private static final String LANDED =
       "SELECT replace(write_id::text, '-', '') || '.' || lpad(shard_index::text, 2, '0') || '.'"
           + " || replace(attempt_id::text, '-', '') FROM location WHERE state = 'landed'";
@@ -31,13 +31,12 @@ final class Disk {
     origins = data.resolve("origins");
   }
 
-  /// Shard files of an object that the catalog knows of, by index; the name ends
-  /// `.<index>.<attempt>`.
+  /// Returns an object's shard files, ordered by shard index.
   List<Path> shards(String bucket, String key) throws IOException, SQLException {
     return shards(bucket).getOrDefault(key, List.of());
   }
 
-  /// The shard files of all objects of a bucket that the catalog knows of, by key and index.
+  /// Returns a bucket's shard files by object key, ordered by shard index.
   Map<String, List<Path>> shards(String bucket) throws IOException, SQLException {
     var landed = Set.copyOf(new CatalogRows(data).read(LANDED));
     var told = Pattern.compile("\"bucket\":\"" + Pattern.quote(bucket) + "\",\"key\":\"([^\"]*)\"");
@@ -56,12 +55,11 @@ final class Disk {
     return found;
   }
 
-  /// The leaf that a shard lies in.
   static String leaf(Path shard) {
     return shard.getName(shard.getNameCount() - 2).toString();
   }
 
-  /// Every file that has the name of a shard, with its size now.
+  /// Returns the size of every shard file, whether or not the catalog references it.
   Map<Path, Long> sizes() throws IOException {
     var sizes = new HashMap<Path, Long>();
     try (var paths = Files.walk(origins)) {

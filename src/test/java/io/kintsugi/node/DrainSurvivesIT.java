@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// A node dies while one of its origins is drained (C6).
+/// Kills a node while an origin is being drained (C6).
 @ExtendWith(NodeLogs.class)
 class DrainSurvivesIT {
   private static final Duration LIMIT = Duration.ofMinutes(2);
@@ -44,7 +44,7 @@ class DrainSurvivesIT {
   }
 
   @Test
-  @DisplayName("C6: a drain goes on after kill -9, nothing is lost, and nothing is ever short")
+  @DisplayName("C6: a drain resumes after kill -9 and never reduces redundancy")
   void aDrainGoesOn() throws Exception {
     try (var node = RunningNode.start(data)) {
       try (var store = new Store(node.s3Url())) {
@@ -61,29 +61,29 @@ class DrainSurvivesIT {
                   .formatted(data.resolve("ninth")));
       long before = count(LEFT);
       assertThat(before).isPositive();
-      // One after the other, so that it lasts.
+      // Slow the drain down so that the kill interrupts it.
       node.rest().put("/admin/policy/heal", "{\"max_concurrent_heals\":1}");
       node.rest().post(DRAIN, "{\"action\":\"start\"}");
-      await("some of it is moved")
+      await("some shards moved")
           .atMost(LIMIT)
           .pollInterval(Duration.ofMillis(20))
           .until(() -> count(LEFT) < before);
       node.killJvm();
       long left = count(LEFT);
-      assertThat(left).as("it died in the middle").isPositive();
-      assertThat(count(SHORT)).as("short when it died").isZero();
+      assertThat(left).as("shards remaining at the crash").isPositive();
+      assertThat(count(SHORT)).as("lost shards at the crash").isZero();
 
       node.restart();
       node.rest().put("/admin/policy/heal", "{\"max_concurrent_heals\":8}");
       var shortest = new ArrayList<Long>();
-      await("the drain goes on by itself")
+      await("drain resumed and finished")
           .atMost(LIMIT)
           .pollInterval(Duration.ofMillis(100))
           .until(() -> {
             shortest.add(count(SHORT));
             return node.rest().get(DRAIN).path("state").asText().equals("drained");
           });
-      assertThat(shortest).as("shards short of the wish").containsOnly(0L);
+      assertThat(shortest).as("lost shards during the drain").containsOnly(0L);
       assertThat(count(LEFT)).isZero();
       try (var store = new Store(node.s3Url())) {
         check(store);

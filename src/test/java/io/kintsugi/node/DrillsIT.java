@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Places that are not what they were, or do not know us any more, while clients write and read:
-/// another host key, another disk, and, with `-Dkintsugi.long=true`, another secret (B9).
+/// Changes an origin's identity under client load: its SSH host key, its disk and, with
+/// `-Dkintsugi.long=true`, its S3 secret (B9).
 @ExtendWith(NodeLogs.class)
 class DrillsIT {
   private static final boolean LONG = Boolean.getBoolean("kintsugi.long");
@@ -65,7 +65,7 @@ class DrillsIT {
   }
 
   private void awaitMisconfigured(String id) {
-    await(id + " is told to be misconfigured")
+    await(id + " is flagged as misconfigured")
         .atMost(LIMIT)
         .until(() -> {
           if (!LONG) {
@@ -76,18 +76,18 @@ class DrillsIT {
   }
 
   private void awaitWell(String id) {
-    await(id + " is well")
+    await(id + " is healthy")
         .atMost(LIMIT)
         .until(() -> {
           check(id);
-          // It is turned to again only once it has been calm for a while.
+          // The origin becomes healthy only after it has been stable for a while.
           boolean well = !LONG || origin(id).path("health").asText().equals("healthy");
           return well && !isMisconfigured(id);
         });
   }
 
   @Test
-  @DisplayName("a wrong key and a wrong disk cost clients nothing, and get nothing")
+  @DisplayName("An origin with a wrong host key or disk receives no writes and causes no client errors")
   void whatIsNotWhatItWasGetsNothing() throws Exception {
     try (var store = new Store(node.s3Url())) {
       node.rest().post("/api/v1/origins", sftp());
@@ -95,7 +95,7 @@ class DrillsIT {
       traffic.prepare(store, 12);
       traffic.begin(1, 2);
       traffic.await(READS, WRITES);
-      traffic.seen("all well");
+      traffic.seen("baseline");
       wrongHostKey();
       wrongDisk(node.data());
       if (LONG) {
@@ -148,7 +148,7 @@ class DrillsIT {
     traffic.seen("another disk");
     try (var names = Files.list(place)) {
       assertThat(names.map(name -> name.getFileName().toString()))
-          .as("what was written to a disk that is not ours")
+          .as("files on the foreign disk")
           .containsExactly(OriginMarker.FILE_NAME);
     }
     Files.move(place, data.resolve("disk-2.strange"));
@@ -175,7 +175,7 @@ class DrillsIT {
                       S3Servers.ACCESS_KEY,
                       S3Servers.SECRET_KEY));
       traffic.await(READS, WRITES);
-      traffic.seen("a bucket more");
+      traffic.seen("S3 origin added");
       try (var stranger = server.restartedWith("another")) {
         awaitMisconfigured("cloud");
         traffic.await(READS, WRITES);
@@ -190,7 +190,7 @@ class DrillsIT {
         }
       }
     }
-    // It is gone with its server: what lay there is rebuilt.
+    // The server is gone, so its shards must be rebuilt.
     node.rest().delete("/api/v1/origins/cloud?force=true");
   }
 }

@@ -8,11 +8,11 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
-/// What clients of a node know of its objects: what they were told, and for a question that was not
-/// answered both what was before and what it asked for. Once it was seen what became of it, that is
-/// what they know.
+/// Model of a bucket for crash tests. An acknowledged write fixes a key's content. After an
+/// unacknowledged one, both the old and the new content are allowed until a read shows which
+/// applies.
 final class Expected {
-  /// The content of an object, as few words as stand for its bytes.
+  /// Object content, described by a random seed and part sizes.
   record Content(long seed, List<Integer> sizes) {
     static final Content NONE = new Content(0, List.of());
 
@@ -20,7 +20,7 @@ final class Expected {
       return sizes.isEmpty();
     }
 
-    /// The bytes of one part, from 0.
+    /// Returns the bytes of a part, numbered from 0.
     byte[] part(int number) {
       return Store.bytes(31 * seed + number, sizes.get(number));
     }
@@ -43,7 +43,6 @@ final class Expected {
     this.bucket = bucket;
   }
 
-  /// The question to make it so is on its way.
   void asked(String key, Content next) {
     keys.merge(
         key,
@@ -55,7 +54,6 @@ final class Expected {
         });
   }
 
-  /// It was said to be so.
   void answered(String key, Content now) {
     keys.put(key, List.of(now));
   }
@@ -64,7 +62,6 @@ final class Expected {
     return keys.getOrDefault(key, List.of(Content.NONE)).getFirst();
   }
 
-  /// Keys under which something lies, as far as is known.
   List<String> present() {
     return keys.entrySet().stream()
         .filter(known -> !known.getValue().equals(List.of(Content.NONE)))
@@ -80,14 +77,12 @@ final class Expected {
     return keys.size();
   }
 
-  /// Reads everything; what is not as it may be.
+  /// Reads all objects and describes those that violate the model.
   List<String> wrong(Store store) {
     return wrong(store, "");
   }
 
-  /// Reads everything of a bucket that others use as well.
-  ///
-  /// @param prefix of the keys that nobody else puts
+  /// Checks only keys with the given prefix, for buckets shared with other tests.
   List<String> wrong(Store store, String prefix) {
     var wrong = new ArrayList<String>();
     var listed = new TreeSet<String>();
@@ -109,10 +104,7 @@ final class Expected {
           content -> keys.put(key, List.of(content)),
           () ->
               wrong.add(
-                  key
-                      + (found == null ? " is gone" : " has other bytes: " + found.length)
-                      + ", allowed: "
-                      + allowed));
+                  key + (found == null ? " is missing" : " has unexpected content of length " + found.length) + ", allowed: " + allowed));
     });
     listed.forEach(key -> wrong.add(key + " was never put"));
     return wrong;

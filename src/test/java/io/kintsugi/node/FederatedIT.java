@@ -26,7 +26,7 @@ import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 import software.amazon.awssdk.services.s3.model.S3Object;
 
-/// B2: one bucket over two folders and an SFTP box, by REST and by an S3 client, on a running node.
+/// Reads a federated bucket backed by two directories and an SFTP server, through REST and S3 (B2).
 @ExtendWith(NodeLogs.class)
 class FederatedIT {
   private static final String BUCKET = "family";
@@ -98,7 +98,7 @@ class FederatedIT {
   }
 
   private static void awaitSame(RunningNode node, String key, int copies) {
-    await("the copies of " + key + " are known to be the same")
+    await("matching replicas of " + key)
         .atMost(LIMIT)
         .until(() -> {
           var found = file(node, key).path("copies");
@@ -111,7 +111,7 @@ class FederatedIT {
   }
 
   @Test
-  @DisplayName("B2: one tree over two folders and an SFTP box, duplicates grouped, faults told")
+  @DisplayName("B2: a tree merges three origins, groups duplicates and reports faults")
   void oneTreeOverThreeOrigins() throws Exception {
     var disk = temp.resolve("disk");
     var old = temp.resolve("old");
@@ -244,19 +244,19 @@ class FederatedIT {
     assertThat(servedFrom(store, key)).isEqualTo("old");
     assertThat(keys(node.rest().get(TREE + "/files?prefix=photos/2026/"))).containsExactly(key);
     write(disk.resolve(key), "the same photo");
-    // Its size and time are those of the one that went: it is read before it is trusted.
+    // Size and modification time match the deleted file, but the replica must be verified again.
     awaitSame(node, key, 2);
     assertThat(servedFrom(store, key)).isEqualTo("disk");
   }
 
-  /// Other bytes, and the time put back: no listing could tell.
+  /// The corruption keeps size and modification time, so a listing cannot detect it.
   private static void rotIsToldAndNotServed(RunningNode node, Store store, Path disk)
       throws Exception {
     var key = "photos/2026/a.jpg";
     awaitSame(node, key, 2);
     write(disk.resolve(key), "the sane photo");
     assertThat(store.get(BUCKET, key)).asString().isEqualTo("the same photo");
-    await("the rot is noticed")
+    await("corruption detected")
         .atMost(LIMIT)
         .until(
             () -> file(node, key).path("copies").toString(),
@@ -297,18 +297,18 @@ class FederatedIT {
     assertThatThrownBy(() -> store.get(BUCKET, "nothing"))
         .isInstanceOfSatisfying(S3Exception.class, e -> assertThat(e.statusCode()).isEqualTo(503));
     ssh.restart();
-    await("the box is back")
+    await("SFTP origin recovered")
         .atMost(LIMIT)
         .until(() -> node.rest().get(TREE + "/files").path("complete").asBoolean());
-    // It may be listed again before it is asked for files.
-    await("the box says that it has no such file")
+    // Listings may recover before file lookups do.
+    await("lookup returns NoSuchKey")
         .atMost(LIMIT)
         .untilAsserted(() ->
             assertThatThrownBy(() -> store.get(BUCKET, "nothing"))
                 .isInstanceOf(NoSuchKeyException.class));
   }
 
-  /// As if a disk were not mounted, and what stands below the mount point showed.
+  /// Simulates an unmounted disk that exposes its empty mount point.
   private static void aDirectoryThatIsNotTheRightOne(RunningNode node, Store store, Path old)
       throws Exception {
     var away = old.resolveSibling("away");
@@ -331,7 +331,7 @@ class FederatedIT {
   }
 
   private static void awaitComplete(RunningNode node) {
-    await("the right folder is back")
+    await("listing is complete")
         .atMost(LIMIT)
         .until(() -> node.rest().get(TREE + "/files").path("complete").asBoolean());
   }
@@ -339,7 +339,7 @@ class FederatedIT {
   private static void assertNextLifeKnowsTheTree(Path data) throws Exception {
     try (var node = RunningNode.start(data, "--origins", "2");
         var store = new Store(node.s3Url())) {
-      await("all have told")
+      await("listing is complete")
           .atMost(LIMIT)
           .until(() -> node.rest().get(TREE + "/files").path("complete").asBoolean());
       assertThat(store.get(BUCKET, "photos/b.jpg")).asString().isEqualTo("only here");

@@ -36,9 +36,9 @@ import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
 import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/// B2, C3, F2, F6: files written into one bucket over two folders, an SFTP box, an SMB share and a
-/// bucket of another server, and taken away, by S3 clients and by REST, while origins come and go
-/// and the node is killed. With `-Dkintsugi.long=true` the share goes and comes back, too.
+/// Writes to and deletes from a federated bucket on local, SFTP, SMB and S3 origins, through S3 and
+/// REST, during origin outages and node crashes (B2, C3, F2, F6). The SMB outage needs
+/// `-Dkintsugi.long=true`.
 @ExtendWith(NodeLogs.class)
 class FederatedWriteIT {
   private static final String BUCKET = "family";
@@ -188,9 +188,9 @@ class FederatedWriteIT {
     assertRefused(409, "KeyIsFolder", () -> store.put(BUCKET, "films", new byte[1]));
     assertRefused(400, "InvalidArgument", () -> store.put(BUCKET, "folder/", new byte[0]));
     assertRefused(400, "InvalidArgument", () -> store.put(BUCKET, "a//b", new byte[1]));
-    await("drafts are gone")
+    await("temporary files deleted")
         .atMost(LIMIT)
-        // One may go while the folders are walked.
+        // Files may be deleted during the walk.
         .ignoreExceptions()
         .until(() -> names(disk).equals(before) && names(ssh.data()).equals(beforeOnBox));
     assertThat(store.get(BUCKET, "note")).asString().isEqualTo("new");
@@ -301,7 +301,7 @@ class FederatedWriteIT {
       assertThat(ssh.data().resolve(key)).hasContent("first");
     }
     ssh.kill();
-    await("the box is known to be away")
+    await("SFTP outage detected")
         .atMost(LIMIT)
         .until(() -> !node.rest().get(TREE + "/files").path("complete").asBoolean());
     store.put(BUCKET, "over", "second".getBytes(UTF_8));
@@ -309,25 +309,25 @@ class FederatedWriteIT {
     store.client().deleteObject(d -> d.bucket(BUCKET).key("theirs"));
     assertThatThrownBy(() -> store.get(BUCKET, "deleted")).isInstanceOf(NoSuchKeyException.class);
     assertThat(node.rest().get(TREE + "/pending").path("pending")).hasSize(3);
-    write(ssh.data().resolve("theirs"), "by somebody else", Instant.now().plusSeconds(100));
+    write(ssh.data().resolve("theirs"), "external edit", Instant.now().plusSeconds(100));
     ssh.restart();
-    await("the box is back")
+    await("SFTP origin recovered")
         .atMost(LIMIT)
         .until(() -> {
-          // From its first answer on nothing old is shown.
+          // The returning origin must never expose stale files.
           assertThat(store.find(BUCKET, "over")).asString().isEqualTo("second");
           var page = node.rest().get(TREE + "/files");
           assertThat(page.path("files").toString()).doesNotContain("\"deleted\"");
           return page.path("complete").asBoolean();
         });
-    // What was tried too early rests for a minute.
-    await("everything arrived")
+    // A replay that was attempted too early backs off for a minute.
+    await("pending writes replayed")
         .atMost(LIMIT.multipliedBy(3))
         .until(() -> node.rest().get(TREE + "/pending").path("pending").isEmpty());
     assertThat(ssh.data().resolve("over")).hasContent("second");
     assertThat(ssh.data().resolve("deleted")).doesNotExist();
-    assertThat(ssh.data().resolve("theirs")).hasContent("by somebody else");
-    assertThat(store.get(BUCKET, "theirs")).asString().isEqualTo("by somebody else");
+    assertThat(ssh.data().resolve("theirs")).hasContent("external edit");
+    assertThat(store.get(BUCKET, "theirs")).asString().isEqualTo("external edit");
   }
 
   private static void registerFar(RunningNode node, SambaServer samba, S3Servers s3)
@@ -355,7 +355,7 @@ class FederatedWriteIT {
     try (var samba = SambaServer.start(Files.createDirectories(temp.resolve("smb")));
         var s3 = S3Servers.proxy(Files.createDirectories(temp.resolve("s3")))) {
       var nas = Files.createDirectory(samba.data().resolve("root"));
-      // Only a root that is there can be added.
+      // The root must exist before the origin can be added.
       Files.writeString(s3.bucket().resolve(".kintsugi"), "root");
       registerFar(node, samba, s3);
       put(node, ", {\"origin\": \"nas\", \"priority\": 1}, {\"origin\": \"far\", \"priority\": 2}");
@@ -384,7 +384,7 @@ class FederatedWriteIT {
   private void theShareIsAway(RunningNode node, Store store, SambaServer samba) throws Exception {
     samba.kill();
     store.client().deleteObject(d -> d.bucket(BUCKET).key("gone"));
-    await("a write goes elsewhere")
+    await("write fails over")
         .atMost(LIMIT)
         .ignoreExceptions()
         .until(() -> {
@@ -392,20 +392,20 @@ class FederatedWriteIT {
           return true;
         });
     samba.restart();
-    // What was tried too early rests for a minute.
-    await("everything arrived")
+    // A replay that was attempted too early backs off for a minute.
+    await("pending writes replayed")
         .atMost(LIMIT.multipliedBy(3))
         .until(() -> node.rest().get(TREE + "/pending").path("pending").isEmpty());
     var brought = samba.data().resolve("root/late");
     assertThat(brought).hasContent("second");
     assertThat(Files.getLastModifiedTime(brought).toMillis())
-        .as("the time of the copy that it was brought from")
+        .as("modification time of the source replica")
         .isEqualTo(Files.getLastModifiedTime(disk.resolve("late")).toMillis());
   }
 
   @Test
   @DisplayName(
-      "T5: killed in the middle of a PUT or DELETE: the old file or the new, whole, for good")
+      "T5: a crash during PUT or DELETE leaves either the old or the new file")
   void killedInTheMiddleItIsOldOrNew() throws Exception {
     var data = temp.resolve("data");
     var first = Store.bytes(1, 400_000);
@@ -414,7 +414,7 @@ class FederatedWriteIT {
       mount(node, "");
       for (var point : List.of("tree.sealed", "tree.noted", "tree.published", "tree.buried")) {
         try (var store = new Store(node.s3Url())) {
-          await("the origins are well")
+          await("origins are healthy")
               .atMost(LIMIT)
               .until(() -> node.rest().get(TREE + "/files").path("complete").asBoolean());
           store.put(BUCKET, point, first);
@@ -430,7 +430,7 @@ class FederatedWriteIT {
 
   private static void die(RunningNode node, String point, byte[] second) throws Exception {
     try (var store = new Store(node.s3Url())) {
-      await("the origins are well")
+      await("origins are healthy")
           .atMost(LIMIT)
           .until(() -> node.rest().get(TREE + "/files").path("complete").asBoolean());
       assertThatThrownBy(
@@ -443,7 +443,7 @@ class FederatedWriteIT {
               })
           .isInstanceOf(SdkException.class);
     }
-    await("it is dead").atMost(LIMIT).until(() -> !node.isAlive());
+    await("node exited").atMost(LIMIT).until(() -> !node.isAlive());
   }
 
   private static boolean isFree(Store store, String key, byte[] bytes) {
@@ -459,13 +459,13 @@ class FederatedWriteIT {
   private void survived(RunningNode node, String point, byte[] first, byte[] second)
       throws Exception {
     try (var store = new Store(node.s3Url())) {
-      await("the origins are well")
+      await("origins are healthy")
           .atMost(LIMIT)
           .until(() -> node.rest().get(TREE + "/files").path("complete").asBoolean());
       var found = store.find(BUCKET, point);
       switch (point) {
-        case "tree.buried" -> assertThat(found).as("it was noted that it is gone").isNull();
-        case "tree.published" -> assertThat(found).as("a copy stands").isEqualTo(second);
+        case "tree.buried" -> assertThat(found).as("the delete intent was recorded").isNull();
+        case "tree.published" -> assertThat(found).as("a replica was published").isEqualTo(second);
         default -> assertThat(found).isEqualTo(first);
       }
       for (var directory : List.of(disk, old)) {
@@ -477,9 +477,9 @@ class FederatedWriteIT {
       }
       assertThat(node.rest().get(TREE + "/files").toString()).doesNotContain(".part");
       if (!point.equals("tree.buried")) {
-        assertThat(store.get(BUCKET, point)).as("and it stays so").isEqualTo(found);
+        assertThat(store.get(BUCKET, point)).as("repeated read").isEqualTo(found);
       }
-      await("it can be written again before whoever died would be given up")
+      await("key is writable before the crashed writer's lease expires")
           .atMost(LIMIT)
           .until(() -> isFree(store, point, first));
     }

@@ -35,16 +35,15 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.services.s3.presigner.S3Presigner;
 
-/// A node that may open few files, and clients that take them all (B4): what was acknowledged
-/// stays, the rest is refused in words, and once they have gone it is as before. Runs with
-/// `-Dkintsugi.long=true` alone.
+/// Exhausts a node's file descriptors (B4). Acknowledged writes must survive, other requests must
+/// fail cleanly, and the node must recover. Runs only with `-Dkintsugi.long=true`.
 @Tag("long")
 @ExtendWith(NodeLogs.class)
 class FewFilesIT {
-  /// Of the whole process, and of each of PostgreSQL.
+  /// Applies to the node and to each PostgreSQL process.
   private static final int FILES_MAX = 500;
 
-  /// As many that write as that read.
+  /// Half of them write and half read.
   private static final int CLIENTS = 8;
 
   private static final int BEFORE = 12;
@@ -55,8 +54,8 @@ class FewFilesIT {
   private static final Duration SILENCE = Duration.ofSeconds(30);
   private static final String BUCKET = "few";
 
-  /// Runs a command with few files, and from a jar in place of the folder of classes: as in the
-  /// product, a class is there without opening a file.
+  /// Lowers the limit and replaces the classes directory with a jar so that, as in production,
+  /// loading a class needs no new descriptor.
   private static final String FEW =
       """
       ulimit -n %d
@@ -77,7 +76,7 @@ class FewFilesIT {
   private final CountDownLatch taken = new CountDownLatch(1);
   private RunningNode node;
 
-  /// One with a connection of its own.
+  /// A client with its own connection.
   private final class Client {
     private final HttpClient http = HttpClient.newBuilder().version(HTTP_1_1).build();
     private final S3Presigner signing;
@@ -89,7 +88,7 @@ class FewFilesIT {
       this.number = number;
     }
 
-    /// Asks while nothing more can be opened, until that has cost it its connection.
+    /// Sends requests while descriptors are exhausted, until the connection drops.
     boolean run() throws Exception {
       ask(-1);
       connected.countDown();
@@ -129,7 +128,7 @@ class FewFilesIT {
       }
     }
 
-    /// The body of a success; null if it was refused, or not answered.
+    /// Returns the response body, or null if the request failed.
     private byte @Nullable [] send(HttpRequest.Builder request) throws InterruptedException {
       try {
         var response = http.send(request.timeout(SILENCE).build(), BodyHandlers.ofByteArray());
@@ -169,7 +168,7 @@ class FewFilesIT {
 
   @Test
   @DisplayName(
-      "B4: with no descriptor left nothing acknowledged is lost, and it goes on afterwards")
+      "B4: descriptor exhaustion loses no acknowledged data and the node recovers")
   void clientsTakeAllThereIs() throws Exception {
     try (var store = new Store(node.s3Url());
         var signing = Store.presigner(node.s3Url());
@@ -207,7 +206,7 @@ class FewFilesIT {
     }
   }
 
-  /// Connects until nothing more can be opened; who comes then waits at the door.
+  /// Connections beyond the limit wait in the accept backlog.
   private List<Socket> takeAll() throws Exception {
     var url = URI.create(node.httpUrl());
     var sockets = new ArrayList<Socket>();
@@ -220,7 +219,7 @@ class FewFilesIT {
 
   private void assertAllIsWell(Store store) throws Exception {
     var after = content(1, 0);
-    await("it writes again")
+    await("writes succeed again")
         .atMost(LIMIT)
         .ignoreExceptions()
         .until(() -> {
@@ -230,7 +229,7 @@ class FewFilesIT {
     expected.answered("after", after);
     assertThat(expected.wrong(store)).isEmpty();
     assertThat(node.rest().wrong()).isEmpty();
-    await("all origins are well")
+    await("all origins are healthy")
         .atMost(LIMIT)
         .untilAsserted(() ->
             assertThat(node.rest().get("/api/v1/origins").path("origins"))

@@ -14,8 +14,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.core.exception.SdkException;
 
-/// An origin that comes and goes while a client reads and writes (B4, B5, B6): every 3 s, three
-/// times, or, with `-Dkintsugi.long=true`, every 5 s for 5 minutes.
+/// Toggles an origin offline and online under client load (B4, B5, B6): three times at 3 s
+/// intervals, or every 5 s for 5 minutes with `-Dkintsugi.long=true`.
 @ExtendWith(NodeLogs.class)
 class FlapIT {
   private static final boolean LONG = Boolean.getBoolean("kintsugi.long");
@@ -25,13 +25,12 @@ class FlapIT {
   private static final String ORIGIN = "disk-3";
   private static final int OBJECTS = 16;
 
-  /// Whole stripes on every origin, and small ones in packs.
+  /// One striped size and one packed size.
   private static final int[] SIZES = {600_000, 40_000};
 
-  /// So many reads for each write.
   private static final int READS = 10;
 
-  /// An order of magnitude only: nobody waits for a deadline.
+  /// A loose bound, which only shows that no request waited for a timeout.
   private static final long QUICK_MILLIS = 15_000;
 
   @TempDir private Path data;
@@ -76,7 +75,7 @@ class FlapIT {
   }
 
   @Test
-  @DisplayName("an origin that flaps disturbs no client, and is whole again afterwards")
+  @DisplayName("A flapping origin causes no client errors and is healed afterwards")
   void flapping() throws Exception {
     try (var node = RunningNode.start(data);
         var store = new Store(node.s3Url())) {
@@ -120,7 +119,7 @@ class FlapIT {
     }
   }
 
-  /// Calm for as long as it must be by then, it is turned to again.
+  /// Flap damping delays recovery, hence the long timeout.
   private static void assertWell(RunningNode node) {
     var path = "/api/v1/origins/" + ORIGIN + "/health";
     await()

@@ -19,8 +19,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/// Disks that really run full, by another's doing and by the node's own: what was acknowledged
-/// stays, what cannot be kept is refused, and with room again all goes on (B4, A7).
+/// Fills real file systems, externally and through the node. Acknowledged data must survive, writes
+/// that do not fit must be rejected, and service must resume once space is freed (B4, A7).
 @ExtendWith(NodeLogs.class)
 class FullDiskIT {
   private static final int DISKS = 8;
@@ -29,15 +29,14 @@ class FullDiskIT {
   private static final int LARGE_BYTES = 12_000_000;
   private static final int SMALL_BYTES = 2_000_000;
 
-  /// More than the disks could ever take.
+  /// More writes than the disks can hold.
   private static final int TRIES = 100;
 
-  /// Too little for a shard, enough for the journal: what frees room must be told by it.
+  /// Too small for a shard but enough for the journal, which deletes need.
   private static final int JOURNAL_BYTES = 64 * 1024;
 
   private static final int PARITY = 2;
 
-  /// Of clients, in each phase of a drill.
   private static final int TURNS = Boolean.getBoolean("kintsugi.long") ? 150 : 40;
 
   private static final int INSUFFICIENT_STORAGE = 507;
@@ -77,7 +76,7 @@ class FullDiskIT {
     assertThat(origin.path("reason").asText()).isEqualTo("it is full");
   }
 
-  /// Those of which a write or a look said so.
+  /// Returns the disks that the node reports as full.
   private static List<Integer> fullDisks() throws Exception {
     var full = new ArrayList<Integer>();
     for (int disk = 1; disk <= DISKS; disk++) {
@@ -100,13 +99,13 @@ class FullDiskIT {
 
   private static S3Exception refused(Store store, String key) {
     var refusal = catchThrowableOfType(S3Exception.class, () -> put(store, key));
-    assertThat(refusal).as("the answer to the PUT of %s", key).isNotNull();
+    assertThat(refusal).as("error for PUT %s", key).isNotNull();
     assertThat(refusal.statusCode()).as(refusal.getMessage()).isEqualTo(INSUFFICIENT_STORAGE);
     assertThat(refusal.awsErrorDetails().errorCode()).isEqualTo("InsufficientStorage");
     return refusal;
   }
 
-  /// A write may go without a straggler, which is made up for a moment later.
+  /// A write may skip a slow origin, whose shard is healed shortly afterwards.
   private static void awaitShards(Disk shards, String key, int count) {
     await("all shards of " + key)
         .atMost(LIMIT)
@@ -118,7 +117,7 @@ class FullDiskIT {
   }
 
   @Test
-  @DisplayName("A7: a node whose own disk is full does not start, and says why")
+  @DisplayName("A7: startup fails with a clear error when the data disk is full")
   void noStartWithoutRoom() throws Exception {
     disks.fill(DISKS, JOURNAL_BYTES);
     try {
@@ -126,7 +125,7 @@ class FullDiskIT {
       var ended = RunningNode.refused(data, disks.through(data), "--data", own);
       assertThat(ended.code()).isEqualTo(1);
       assertThat(ended.lines())
-          .anyMatch(line -> line.contains("the data directory " + own + " is full"));
+          .anyMatch(line -> line.contains("data directory " + own + " is full"));
     } finally {
       disks.free(DISKS);
     }
@@ -181,23 +180,23 @@ class FullDiskIT {
   }
 
   @Test
-  @DisplayName("C2: a disk that runs full is told, passed over, and costs clients nothing")
+  @DisplayName("C2: a full disk is reported and skipped without client errors")
   void aFullDiskCostsClientsNothing() throws Exception {
     try (var store = new Store(node.s3Url());
         var clients = new Traffic(node, BUCKET, 10, 150_000, 20_000)) {
       clients.prepare(store, 6);
       clients.begin(1, 2);
       clients.await(TURNS, TURNS / 10);
-      clients.seen("all well");
+      clients.seen("baseline");
       disks.fill(5, 0);
       clients.await(TURNS, TURNS / 10);
       clients.seen("a full disk");
-      // A write may have been answered before its last shard failed.
-      await("it is told").atMost(LIMIT).untilAsserted(() -> assertFull(origin(5)));
+      // A write may be acknowledged before its last shard fails.
+      await("origin reported as full").atMost(LIMIT).untilAsserted(() -> assertFull(origin(5)));
       disks.free(5);
       assertThat(check(5).path("writable").asBoolean()).isTrue();
       clients.await(TURNS, TURNS / 10);
-      clients.seen("room again");
+      clients.seen("space freed");
       clients.end(store);
     }
     assertThat(node.rest().wrong()).isEmpty();
@@ -219,7 +218,7 @@ class FullDiskIT {
       refused(store, "refused");
       assertThat(store.find(BUCKET, "refused")).isNull();
       kept.forEach((key, bytes) -> assertWhole(store, key, bytes));
-      // A delete has to reach the journal before it is answered, and that has kept room for it.
+      // A delete must be journaled before it is acknowledged; the journal reserves space for that.
       for (int i = 0; i < 50; i++) {
         store.client().deleteObject(b -> b.bucket(BUCKET).key("kept-0"));
       }
@@ -232,7 +231,7 @@ class FullDiskIT {
       int status = slowPut("broken-off", FullDiskIT::fillAll);
       assertThat(status).isEqualTo(INSUFFICIENT_STORAGE);
       assertThat(store.find(BUCKET, "broken-off")).isNull();
-      // One more than could be spared, and the others were called off on their way.
+      // Once the quorum is unreachable, the remaining shard writes are cancelled.
       assertThat(fullDisks()).hasSizeGreaterThanOrEqualTo(PARITY);
       kept.forEach((key, bytes) -> assertWhole(store, key, bytes));
 
@@ -260,7 +259,7 @@ class FullDiskIT {
         return kept;
       }
     }
-    throw new AssertionError("the disks never were full");
+    throw new AssertionError("The disks never filled up");
   }
 
   private static void fillAll() throws Exception {

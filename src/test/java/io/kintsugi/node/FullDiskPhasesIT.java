@@ -24,11 +24,11 @@ import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.model.CompletedPart;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/// Disks that run full in the middle of uploads, heals, the journal and packs (T8): what cannot be
-/// kept is refused or waits, nothing acknowledged is lost, and with room again all goes on.
+/// Fills disks during multipart uploads, heals, journal writes and pack writes (T8). Each operation
+/// must fail or wait without losing acknowledged data, and resume once space is freed.
 @ExtendWith(NodeLogs.class)
 class FullDiskPhasesIT {
-  /// More changes than the journal's files have room for on disks that are full.
+  /// More changes than fit in the journal's preallocated space.
   private static final int CHANGES_MAX = 4000;
 
   private static final int DISKS = 8;
@@ -38,10 +38,10 @@ class FullDiskPhasesIT {
   private static final int PART_BYTES = 5 * 1024 * 1024;
   private static final int PACKED_BYTES = 30_000;
 
-  /// Too little for a shard, enough for the journal: what frees room must be told by it.
+  /// Too small for a shard but enough for the journal.
   private static final int JOURNAL_BYTES = 64 * 1024;
 
-  /// More than the disks could ever take.
+  /// More writes than the disks can hold.
   private static final int TRIES = 100;
 
   private static final int PARITY = 2;
@@ -95,7 +95,7 @@ class FullDiskPhasesIT {
   }
 
   @Test
-  @DisplayName("T8: a part that finds no room is refused, and its upload goes on with room again")
+  @DisplayName("T8: a part is rejected on full disks and the upload resumes once space is freed")
   void aPartThatFindsNoRoomIsRefusedAndItsUploadGoesOn() throws Exception {
     try (var store = new Store(node.s3Url())) {
       var s3 = store.client();
@@ -111,7 +111,7 @@ class FullDiskPhasesIT {
       assertThat(s3.listParts(b -> b.bucket(BUCKET).key("parts").uploadId(id)).parts()).hasSize(1);
       freeEach();
       etags.add(part(store, id, 2, second));
-      // Completing moves no byte, so it needs no room but the journal's.
+      // Completion copies no data, so it only needs journal space.
       fillEach(JOURNAL_BYTES);
       s3.completeMultipartUpload(
           b -> b.bucket(BUCKET).key("parts").uploadId(id).multipartUpload(u -> u.parts(etags)));
@@ -135,7 +135,7 @@ class FullDiskPhasesIT {
   }
 
   @Test
-  @DisplayName("T8: a heal that finds no room waits, others go on, and room again mends it")
+  @DisplayName("T8: a heal waits for space without blocking other heals")
   void aHealThatFindsNoRoomWaitsWhileOthersGoOn() throws Exception {
     var shards = new Disk(disks.inside(data));
     try (var store = new Store(node.s3Url())) {
@@ -147,12 +147,12 @@ class FullDiskPhasesIT {
       disks.fill(1, 0);
       check(1);
       node.rest().awaitScan(node.rest().startScan("Quick"));
-      await("the one for which there is room")
+      await("heal on the disk with free space")
           .atMost(Duration.ofSeconds(30))
           .until(() -> shards.shards(BUCKET, "goes-on").size() == DISKS);
       assertThat(shards.shards(BUCKET, "waits")).hasSize(DISKS - 1);
       var open = "SELECT state || ' ' || (failures > 0) FROM heal_task WHERE state = 'open'";
-      await("a try that failed")
+      await("failed heal attempt")
           .atMost(Duration.ofSeconds(30))
           .untilAsserted(
               () -> assertThat(new CatalogRows(data).read(open)).containsExactly("open true"));
@@ -176,14 +176,14 @@ class FullDiskPhasesIT {
 
   @Test
   @DisplayName(
-      "T8: the journal leaves full disks for others; without any, changes wait and are told")
+      "T8: the journal moves off full disks, and changes fail when all are full")
   void theJournalLeavesFullDisksAndChangesWaitForRoom() throws Exception {
     try (var store = new Store(node.s3Url())) {
       var before = awaitJournalled();
       for (var origin : before) {
         disks.fill(number(origin), 0);
       }
-      // Its files have some room of their own; then it moves.
+      // The journal uses up its preallocated space before it moves.
       for (int i = 0; i < CHANGES_MAX && !Collections.disjoint(journalled(), before); i += 40) {
         change(40);
       }
@@ -209,9 +209,9 @@ class FullDiskPhasesIT {
     return ids;
   }
 
-  /// Where the journal lies, once it has as many places as it wants.
+  /// Waits until the journal is fully replicated and returns its origins.
   private static List<String> awaitJournalled() {
-    return await("all places of the journal")
+    return await("journal fully replicated")
         .atMost(Duration.ofSeconds(60))
         .until(FullDiskPhasesIT::journalled, ids -> ids.size() == PARITY + 1);
   }
@@ -220,7 +220,7 @@ class FullDiskPhasesIT {
     return Integer.parseInt(origin.replace("disk-", ""));
   }
 
-  /// Changes that lie in the journal alone, each some hundred bytes.
+  /// Each change writes a few hundred bytes to the journal and no shards.
   private static void change(int count) throws Exception {
     for (int i = 0; i < count; i++) {
       node.rest().put("/api/v1/buckets/" + BUCKET, "{\"class\":\"important\"}");
@@ -228,7 +228,7 @@ class FullDiskPhasesIT {
   }
 
   @Test
-  @DisplayName("T8: small objects whose pack finds no room lie elsewhere, or are refused")
+  @DisplayName("T8: packed writes fail over from a full disk and are rejected when all are full")
   void smallObjectsWhosePackFindsNoRoomLieElsewhere() throws Exception {
     try (var store = new Store(node.s3Url())) {
       packed(store, "packed-before-", 20);
@@ -261,13 +261,13 @@ class FullDiskPhasesIT {
   }
 
   @Test
-  @DisplayName("T5: killed where a pack could not be written: nothing acknowledged is lost")
+  @DisplayName("T5: a crash after a failed pack write loses no acknowledged data")
   void aNodeThatDiesWhereAPackFailedLosesNothing() throws Exception {
     var expected = new Expected(BUCKET);
     node.killJvm();
     assertThat(node.restartToDie(CrashPoint.PACK_POISONED.word())).isTrue();
     try (var store = new Store(node.s3Url())) {
-      // Every disk has a pack that is open.
+      // Open a pack on every disk.
       packed(store, "poisoned/", 40);
       disks.fill(5, 0);
       for (int i = 0; i < TRIES && node.isAlive(); i++) {

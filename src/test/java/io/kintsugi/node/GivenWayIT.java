@@ -15,8 +15,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// B2: files that people had under the same name on two places, of which a federated bucket shows
-/// one, when that name is written or deleted: what nobody was shown is not destroyed.
+/// Tests overwriting and deleting a key that has different files on two origins. The file that
+/// clients never saw must be quarantined instead of destroyed (B2).
 @ExtendWith(NodeLogs.class)
 class GivenWayIT {
   private static final String BUCKET = "photos";
@@ -31,7 +31,6 @@ class GivenWayIT {
     Files.setLastModifiedTime(file, FileTime.from(at));
   }
 
-  /// What lies aside on an origin.
   private static List<String> kept(Path root) throws Exception {
     var directory = root.resolve(".kintsugi-quarantine");
     if (Files.notExists(directory)) {
@@ -55,7 +54,7 @@ class GivenWayIT {
   }
 
   @Test
-  @DisplayName("B2: another file under the same name is kept aside when the one shown is replaced")
+  @DisplayName("B2: a hidden conflicting file is quarantined when the visible one is replaced")
   void whatNobodyWasShownIsKeptAside() throws Exception {
     var nas = Files.createDirectories(temp.resolve("nas"));
     var box = Files.createDirectories(temp.resolve("box"));
@@ -93,22 +92,23 @@ class GivenWayIT {
       assertThat(kept(box)).containsExactly("the wedding IMG_1", "the wedding IMG_2");
       store.client().deleteObject(d -> d.bucket(BUCKET).key("same"));
       assertThat(box.resolve("same")).doesNotExist();
-      assertThat(kept(box)).as("what was shown is gone").hasSize(2);
+      assertThat(kept(box)).as("identical replicas are not quarantined").hasSize(2);
       assertThat(kept(nas)).isEmpty();
       whatCameWhileItsOriginWasAway(node, store, box);
     }
   }
 
-  /// A time before the deletion says little: copies bear old ones, and clocks differ.
+  /// An old modification time does not prove that a file is stale: copies preserve it, and clocks
+  /// differ.
   private void whatCameWhileItsOriginWasAway(RunningNode node, Store store, Path box)
       throws Exception {
     for (var key : List.of("away", "over")) {
-      await("copies are known to be the same")
+      await("replicas match")
           .atMost(LIMIT)
           .until(() -> node.rest().get(TREE + "/file?key=" + key).toString().contains("\"same\""));
     }
     var away = Files.move(box, temp.resolve("unplugged"));
-    await("the box is known to be away").atMost(LIMIT).until(() -> !isComplete(node));
+    await("outage detected").atMost(LIMIT).until(() -> !isComplete(node));
     for (var key : List.of("away", "over", "new")) {
       store.client().deleteObject(d -> d.bucket(BUCKET).key(key));
     }
@@ -116,7 +116,7 @@ class GivenWayIT {
     write(away.resolve("over"), "worked on elsewhere", EARLY.plusSeconds(100));
     write(away.resolve("new"), "restored from a backup", EARLY.plusSeconds(100));
     Files.move(away, box);
-    await("everything arrived")
+    await("pending writes replayed")
         .atMost(LIMIT)
         .until(
             () -> isComplete(node) && node.rest().get(TREE + "/pending").path("pending").isEmpty());

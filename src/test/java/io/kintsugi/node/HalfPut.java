@@ -7,7 +7,7 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 
-/// A PUT, signed for anybody, that says one length and sends what it likes.
+/// A presigned PUT over a raw socket, whose body need not match its Content-Length.
 final class HalfPut implements AutoCloseable {
   private static final int TIMEOUT_MILLIS = 60_000;
 
@@ -15,9 +15,7 @@ final class HalfPut implements AutoCloseable {
 
   private HalfPut() {}
 
-  /// Connects, and sends the head.
-  ///
-  /// @param length what `Content-Length` says
+  /// Connects and sends the request headers.
   static HalfPut begin(URI url, String length) throws IOException {
     var put = new HalfPut();
     put.socket.connect(new InetSocketAddress(url.getHost(), url.getPort()), TIMEOUT_MILLIS);
@@ -29,7 +27,6 @@ final class HalfPut implements AutoCloseable {
     return put;
   }
 
-  /// Where an object may be put, for anybody.
   static URI presigned(String s3Url, String bucket, String key) throws Exception {
     try (var presigner = Store.presigner(s3Url)) {
       return presigner
@@ -46,7 +43,7 @@ final class HalfPut implements AutoCloseable {
     socket.getOutputStream().flush();
   }
 
-  /// All that is answered until the other side hangs up, or has said it all.
+  /// Reads until the end of the error document or of the connection.
   String answer() throws IOException {
     var text = new StringBuilder();
     var buffer = new byte[8192];

@@ -17,8 +17,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// kill -9 in the middle of heals, restarted at once: what the killed node had claimed is taken up
-/// again without waiting for a lease, and everything is whole soon after (A7; T8).
+/// Kills a node during heals. After the restart, its claimed tasks must resume without waiting for
+/// their leases to expire (A7, T8).
 @ExtendWith(NodeLogs.class)
 class HealKillIT {
   private static final int KILLS = Integer.getInteger("kintsugi.kills", 1);
@@ -26,10 +26,10 @@ class HealKillIT {
   private static final int OBJECT_BYTES = 12_000_000;
   private static final int LOST_SHARDS = 2;
   private static final String BEGIN = "{\"auto_heal_enabled\":true}";
-  private static final String BUCKET = "mended";
+  private static final String BUCKET = "healed";
   private static final long NANOS_PER_MILLI = 1_000_000;
 
-  /// Less than the lease of one claim.
+  /// Shorter than a task lease.
   private static final Duration WHOLE_LIMIT = Duration.ofSeconds(45);
 
   private interface Kill {
@@ -55,7 +55,7 @@ class HealKillIT {
       node.rest().put("/admin/policy/heal", "{\"max_concurrent_heals\":8}");
       node.rest().awaitWhole(WHOLE_LIMIT);
       System.out.printf(
-          "%d kills amid heals: whole %d ms after the last restart%n",
+          "%d kills during heals: healed %d ms after the last restart%n",
           2 * KILLS, (System.nanoTime() - restarted) / NANOS_PER_MILLI);
       assertWhole(node);
     }
@@ -65,7 +65,7 @@ class HealKillIT {
   @ParameterizedTest
   @ValueSource(
       strings = {"heal.proven:3", "move.open:1", "settle.open:1", "move.made:1", "heal.moved:1"})
-  @DisplayName("T6: a death while many heals end in one transaction loses none of them")
+  @DisplayName("T6: a crash during a batched heal commit loses no task")
   void healsThatEndTogetherSurviveADeath(String point) throws Exception {
     try (var node = RunningNode.start(data)) {
       fill(node);
@@ -81,7 +81,7 @@ class HealKillIT {
   }
 
   private static void assertWhole(RunningNode node) throws Exception {
-    assertThat(node.rest().wrong()).as("what a scan of every byte finds").isEmpty();
+    assertThat(node.rest().wrong()).as("deep scan issues").isEmpty();
     try (var store = new Store(node.s3Url())) {
       for (int i = 0; i < OBJECTS; i++) {
         assertThat(store.get(BUCKET, key(i))).isEqualTo(Store.bytes(i, OBJECT_BYTES));
@@ -103,7 +103,7 @@ class HealKillIT {
     node.rest().awaitWhole();
   }
 
-  /// Deletes shards of every object and has them found; healing has yet to be switched on.
+  /// Deletes shards of every object and scans, with automatic healing disabled.
   private static void damage(RunningNode node, Disk disk, int atOnce) throws Exception {
     var rest = node.rest();
     rest.put(
@@ -124,8 +124,7 @@ class HealKillIT {
         .anyMatch(file -> !before.containsKey(file.getKey()) && file.getValue() < wholeBytes / 2);
   }
 
-  /// A moment later it may be whole: the node stands still while that is looked at, and from then
-  /// on if it is not.
+  /// Suspends the node during the check, and leaves it suspended if a shard is half written.
   private static boolean isCaught(
       RunningNode node, Disk disk, Map<Path, Long> before, long wholeBytes) throws Exception {
     node.freeze();
@@ -140,11 +139,11 @@ class HealKillIT {
     return caught;
   }
 
-  /// Waits until a rebuilt shard is half written, and kills.
+  /// Kills the node while a rebuilt shard is half written.
   private static void killAmidHeals(RunningNode node, Kill kill, Disk disk) throws Exception {
     var before = disk.sizes();
     long wholeBytes = Collections.max(before.values());
-    await("a heal under way")
+    await("heal in progress")
         .atMost(Duration.ofSeconds(30))
         .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofMillis(1))
@@ -154,6 +153,6 @@ class HealKillIT {
     kill.now();
     var left = disk.sizes();
     left.keySet().removeAll(before.keySet());
-    assertThat(left.values()).as("what the kill left").anyMatch(bytes -> bytes < wholeBytes - 8192);
+    assertThat(left.values()).as("sizes of new shards").anyMatch(bytes -> bytes < wholeBytes - 8192);
   }
 }

@@ -19,8 +19,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.core.exception.SdkException;
 
-/// kill -9 in the middle of PUTs, restarted at once: what was acknowledged is there byte for byte,
-/// what was not is there whole or not at all, and a scan of every byte finds nothing.
+/// Kills a node during PUTs and restarts it. Acknowledged objects must be intact, unacknowledged
+/// ones complete or absent, and a deep scan must be clean.
 @ExtendWith(NodeLogs.class)
 class KillIT {
   private static final int ROUNDS = Integer.getInteger("kintsugi.rounds", 2);
@@ -36,7 +36,7 @@ class KillIT {
     void now(RunningNode node) throws Exception;
   }
 
-  /// Objects of a bucket by key, each known by its key alone.
+  /// Attempted writes by key. An object's content is derived from its key.
   private record Written(String bucket, Map<String, Boolean> acknowledged) {
     long acknowledgedCount() {
       return acknowledged.values().stream().filter(Boolean::booleanValue).count();
@@ -76,7 +76,7 @@ class KillIT {
       long serving = System.nanoTime();
       verify(written);
       System.out.printf(
-          "%s round %d: %d of %d writes acknowledged, killed after %d ms, serving %d ms later, proven in %d ms%n",
+          "%s round %d: %d of %d writes acknowledged, killed after %d ms, serving %d ms later, verified in %d ms%n",
           bucket,
           round + 1,
           written.acknowledgedCount(),
@@ -106,7 +106,7 @@ class KillIT {
       writers.shutdown();
       assertThat(writers.awaitTermination(60, TimeUnit.SECONDS)).isTrue();
     }
-    assertThat(written.acknowledged()).as("some writes were under way").containsValue(false);
+    assertThat(written.acknowledged()).as("some writes were in flight").containsValue(false);
   }
 
   private static void write(Store store, String prefix, AtomicBoolean stop, Written written) {
@@ -117,7 +117,7 @@ class KillIT {
         store.put(written.bucket(), key, content(key));
         written.acknowledged().put(key, true);
       } catch (SdkException e) {
-        // Not acknowledged: it may be there or not. After the kill every further try ends so.
+        // The node was killed, so the object may or may not exist.
         return;
       }
     }
@@ -136,11 +136,11 @@ class KillIT {
           .forEach((key, acknowledged) -> {
             var found = store.find(written.bucket(), key);
             if (found == null ? acknowledged : !java.util.Arrays.equals(found, content(key))) {
-              wrong.add(key + (found == null ? " is gone" : " has other bytes"));
+              wrong.add(key + (found == null ? " is missing" : " is corrupt"));
             }
           });
     }
     assertThat(wrong).isEmpty();
-    assertThat(node.rest().wrong()).as("what a scan of every byte finds").isEmpty();
+    assertThat(node.rest().wrong()).as("deep scan issues").isEmpty();
   }
 }

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// The cluster key is gone, and so is each disk that would tell (G1).
+/// Tests startup when the cluster key is missing and no origin is reachable (G1).
 @ExtendWith(NodeLogs.class)
 class LostKeyIT {
   @Test
@@ -18,14 +18,14 @@ class LostKeyIT {
       node.terminate();
       var key = data.resolve("cluster.key");
       Files.move(key, data.resolve("kept.key"));
-      // As a disk that is not mounted, or a bucket.
+      // Simulates unmounted or remote origins.
       Files.move(data.resolve("origins"), data.resolve("away"));
       TestPostgres.withdraw(data);
 
       var ended = RunningNode.refused(data, "--data", data.toString(), "--origins", "1");
 
       assertThat(ended.code()).as(String.join("\n", ended.lines())).isEqualTo(1);
-      assertThat(ended.lines().getLast()).contains("cluster key").contains("put it back");
+      assertThat(ended.lines().getLast()).contains("cluster key").contains("Restore it");
       assertThat(key).doesNotExist();
     }
   }

@@ -16,8 +16,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// T17: disks that say that they have flushed, and lose it when the power goes: bytes, lengths and
-/// names. What was acknowledged is there all the same, and is made whole again.
+/// Simulates disks that acknowledge fsync but lose the writes on power failure. Acknowledged
+/// objects must stay readable and be healed (T17).
 @ExtendWith(NodeLogs.class)
 class LyingDiskIT {
   private static final String BUCKET = "trusted";
@@ -30,15 +30,16 @@ class LyingDiskIT {
   private final Map<String, byte[]> expected = new HashMap<>();
 
   @Test
-  @DisplayName("T17: what disks lose that lied about their flushes is read, found and mended")
+  @DisplayName("T17: writes lost despite fsync are detected and healed")
   void whatWasAcknowledgedSurvivesDisksThatLieAboutFlushes() throws Exception {
     try (var node = RunningNode.start(data)) {
       try (var store = new Store(node.s3Url())) {
         store.createBucket(BUCKET);
       }
-      // One at once after the last answer: a write may lie on no more than k + 1 origins.
+      // Only one disk right after the writes, since a write needs just k + 1 shards to be
+      // acknowledged.
       powerCut(node, 1, false, "disk-3");
-      // As many as may be lost of what lies where it should.
+      // Two disks once redundancy is complete.
       powerCut(node, 2, true, "disk-3", "disk-6");
     }
   }
@@ -53,15 +54,15 @@ class LyingDiskIT {
       node.rest().awaitWhole();
     }
     node.killJvmAndPostgres();
-    assertThat(loseSince(honest, liars)).as("files that lost something").isGreaterThan(2);
+    assertThat(loseSince(honest, liars)).as("damaged files").isGreaterThan(2);
     node.restart();
-    // What a read meets must not be mended before the scan comes to it.
+    // Keep read-triggered heals from hiding the damage from the scan.
     node.rest().put("/admin/policy/heal", "{\"auto_heal_enabled\":false}");
     assertThere(node);
     var scan = node.rest().awaitScan(node.rest().startScan("Deep"));
-    assertThat(scan.path("issues")).as("what was lost is found without a read").isNotEmpty();
+    assertThat(scan.path("issues")).as("issues found by the scan").isNotEmpty();
     node.rest().put("/admin/policy/heal", "{\"auto_heal_enabled\":true}");
-    assertThat(node.rest().wrong()).as("what a scan finds after the heals").isEmpty();
+    assertThat(node.rest().wrong()).as("issues after healing").isEmpty();
     assertThere(node);
   }
 
@@ -106,7 +107,7 @@ class LyingDiskIT {
     return sizes;
   }
 
-  /// What came since then loses its name, its bytes or half of them; what grew is as long as then.
+  /// Deletes, halves or empties new files, and truncates existing ones to their previous size.
   private int loseSince(Map<Path, Long> then, String... disks) throws IOException {
     int lost = 0;
     for (var file : sizes(disks).entrySet()) {

@@ -14,10 +14,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// The members of a pool come, change and go over REST while clients write and read (B1, C6). With
-/// `-Dkintsugi.long=true` clients do much more in between, one member is drained and one replaced
-/// too, and evening out goes on until some twenty shards have moved: while clients write it has
-/// hardly an end.
+/// Adds, updates, rebalances and removes origins through REST under client load (B1, C6).
+///
+/// With `-Dkintsugi.long=true` it applies more load, also drains and replaces an origin, and
+/// rebalances about twenty shards. A rebalance rarely finishes while clients write.
 @ExtendWith(NodeLogs.class)
 class MembersIT {
   private static final boolean LONG = Boolean.getBoolean("kintsugi.long");
@@ -27,14 +27,13 @@ class MembersIT {
   private static final int READS = LONG ? 1_000 : 10;
   private static final int WRITES = LONG ? 200 : 3;
 
-  /// Shards that cannot be counted on, of what was whole before anything moved. (A write may drop a
-  /// straggler under load, which has nothing to do with moves.)
+  /// Counts only the initial objects, because a write under load may skip a slow origin regardless
+  /// of any moves.
   private static final String SHORT =
       "SELECT count(*) FROM lost_shard x JOIN segment s USING (write_id)"
           + " JOIN version v ON v.version_id = s.owner_id"
           + " WHERE s.live AND v.key LIKE 'before/%'";
 
-  /// What counts on this origin.
   private static final String ON =
       "SELECT count(*) FROM location l JOIN segment s USING (write_id)"
           + " WHERE s.live AND l.state = 'landed' AND l.origin_id = '%s'";
@@ -73,7 +72,7 @@ class MembersIT {
   }
 
   @Test
-  @DisplayName("C6: members are added, changed, evened out, replaced and removed under load")
+  @DisplayName("C6: origins are added, updated, rebalanced, replaced and removed under load")
   void membersComeChangeAndGo() throws Exception {
     try (var store = new Store(node.s3Url())) {
       node.rest().put("/api/v1/buckets/" + BUCKET, "{\"layout\":{\"k\":4,\"m\":2}}");
@@ -81,7 +80,7 @@ class MembersIT {
       node.rest().awaitWhole();
       traffic.begin(2, 1);
       traffic.await(READS, WRITES);
-      traffic.seen("all well");
+      traffic.seen("baseline");
       add();
       change();
       evenOut();
@@ -103,7 +102,7 @@ class MembersIT {
                 "{\"id\":\"disk-9\",\"origin_type\":\"local\",\"path\":\"%s\"}"
                     .formatted(data.resolve("ninth")));
     assertThat(made.path("marker").asText()).isEqualTo("ours");
-    await("writes reach the new one").atMost(LIMIT).until(() -> count(ON.formatted("disk-9")) > 0);
+    await("writes reach the new origin").atMost(LIMIT).until(() -> count(ON.formatted("disk-9")) > 0);
     traffic.await(READS, WRITES);
     traffic.seen("disk-9 added");
   }
@@ -114,7 +113,7 @@ class MembersIT {
     traffic.await(READS, WRITES);
     node.rest().patch("/api/v1/origins/disk-9", "{\"write_enabled\":true,\"cost_per_gb\":0.1}");
     assertThat(verdict("disk-9")).isIn("chosen", "not_needed");
-    traffic.seen("disk-9 switched off for writes, and on");
+    traffic.seen("disk-9 writes disabled and enabled");
   }
 
   private void evenOut() throws Exception {
@@ -123,14 +122,14 @@ class MembersIT {
         .atMost(LIMIT)
         .pollInterval(Duration.ofMillis(100))
         .until(() -> {
-          assertThat(count(SHORT)).as("short while it is evened out").isZero();
+          assertThat(count(SHORT)).as("lost shards during the rebalance").isZero();
           var now = get("/api/v1/pool").path("rebalance");
           return LONG ? now.path("fill").has("disk-9") && isWellOnItsWay(now) : moved(now) > 0;
         });
     traffic.await(READS, WRITES);
     assertThat(moved(get("/api/v1/pool").path("rebalance"))).isPositive();
     node.rest().post("/api/v1/pool/rebalance", "{\"action\":\"cancel\"}");
-    traffic.seen("evened out");
+    traffic.seen("rebalanced");
   }
 
   private static long moved(JsonNode rebalance) {
@@ -147,14 +146,14 @@ class MembersIT {
         .atMost(LIMIT)
         .pollInterval(Duration.ofMillis(100))
         .until(() -> {
-          assertThat(count(SHORT)).as("short while it is drained").isZero();
+          assertThat(count(SHORT)).as("lost shards during the drain").isZero();
           return get("/api/v1/origins/disk-3/drain").path("state").asText().equals("drained");
         });
     node.rest().delete("/api/v1/origins/disk-3");
     traffic.seen("disk-3 drained and removed");
   }
 
-  /// A disk is dead, and an empty one stands in its place.
+  /// Replaces a failed disk with an empty one.
   private void replace() throws Exception {
     var place = data.resolve("origins/disk-5");
     Files.move(place, data.resolve("disk-5.dead"));
@@ -183,7 +182,7 @@ class MembersIT {
   }
 
   private static void awaitNothingShort() {
-    await("all that was whole is whole again")
+    await("redundancy restored")
         .atMost(LIMIT)
         .pollInterval(Duration.ofMillis(200))
         .until(() -> count(SHORT) == 0);

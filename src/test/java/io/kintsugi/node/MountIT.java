@@ -16,8 +16,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// B11, B12: a federated bucket over an SFTP box and a folder, both named in the configuration, and
-/// an ordinary bucket, as directories by Debian's rclone and the kernel's FUSE.
+/// Mounts a federated bucket (SFTP and local origins from the configuration file) and a regular
+/// bucket with rclone and FUSE (B11, B12).
 @ExtendWith(NodeLogs.class)
 class MountIT {
   private static final String TREE = "family";
@@ -25,8 +25,7 @@ class MountIT {
   private static final int FILM_MIB = 64;
   private static final Duration LIMIT = Duration.ofSeconds(60);
 
-  /// Reads a file a mebibyte at a time, and stands still after a quarter of them until it is told
-  /// to go on.
+  /// Reads a file in 1 MiB blocks and pauses after a quarter of it until the file `go` exists.
   private static final String SLOW_READER =
       """
       exec 3< "$1"
@@ -117,7 +116,7 @@ class MountIT {
   }
 
   @Test
-  @DisplayName("B12: who reads a file of the mounted tree reads on while the best origin dies")
+  @DisplayName("B12: a read from a mounted tree continues when the preferred origin fails")
   void theBestOriginDies() throws Exception {
     awaitSame();
     try (var bucket = MountedBucket.mount(node, TREE, "--refresh", "1s")) {
@@ -141,31 +140,31 @@ class MountIT {
       await("a quarter is read").atMost(LIMIT).until(() -> Files.exists(temp.resolve("waits")));
       box.kill();
       Files.createFile(temp.resolve("go"));
-      assertThat(reader.waitFor(LIMIT.toSeconds(), TimeUnit.SECONDS)).as("it ends").isTrue();
+      assertThat(reader.waitFor(LIMIT.toSeconds(), TimeUnit.SECONDS)).as("reader finished").isTrue();
       assertThat(reader.exitValue()).as(Files.readString(temp.resolve("reader.log"))).isZero();
       assertThat(Files.readAllBytes(read)).isEqualTo(film);
-      await("it is told")
+      await("failover logged")
           .atMost(LIMIT)
           .until(
               () -> node.tail().contains("read goes on elsewhere from=box to=far path=film.mkv"));
 
-      // An origin that is silent is no reason to wait.
-      await("what the box has is out of sight")
+      // Listings must not block on the unreachable origin.
+      await("SFTP-only file is no longer listed")
           .atMost(LIMIT)
           .until(() -> !listed(bucket).contains("box-only.txt"));
       assertThat(listed(bucket)).contains("film.mkv", "notes.txt");
       box.restart();
-      await("the box is back").atMost(LIMIT).until(() -> listed(bucket).contains("box-only.txt"));
+      await("SFTP origin recovered").atMost(LIMIT).until(() -> listed(bucket).contains("box-only.txt"));
 
       bucket.terminate();
       bucket.awaitEnd(LIMIT);
       assertThat(bucket.isMounted()).isFalse();
-      await("nothing runs").atMost(LIMIT).until(bucket::isAlone);
+      await("child processes exited").atMost(LIMIT).until(bucket::isAlone);
     }
   }
 
   @Test
-  @DisplayName("B12: an ordinary bucket is written through its directory, and unmounted by command")
+  @DisplayName("B12: a regular bucket can be mounted for writing and unmounted")
   void anOrdinaryBucket() throws Exception {
     try (var store = new Store(node.s3Url())) {
       store.createBucket("plain");
@@ -176,45 +175,45 @@ class MountIT {
             .isEqualTo("a report");
         var source = Files.write(temp.resolve("source"), Store.bytes(3, 3 * MIB));
         command().succeed("cp", source.toString(), directory.resolve("copy").toString());
-        await("it is stored")
+        await("file uploaded")
             .atMost(LIMIT)
             .untilAsserted(
                 () -> assertThat(store.find("plain", "copy")).isEqualTo(Store.bytes(3, 3 * MIB)));
         command().succeed("rm", directory.resolve("old/report.txt").toString());
         assertThat(store.find("plain", "old/report.txt")).isNull();
-        // What is closed is stored before the mount ends.
+        // Closed files must be uploaded before the unmount completes.
         command().succeed("cp", source.toString(), directory.resolve("last").toString());
         var said = command().succeed(MountedBucket.command("unmount", directory.toString()));
         assertThat(said).contains("unmounted " + directory);
         assertThat(bucket.awaitEnd(LIMIT)).as(bucket.said()).isZero();
         assertThat(bucket.isMounted()).isFalse();
-        await("nothing runs").atMost(LIMIT).until(bucket::isAlone);
+        await("child processes exited").atMost(LIMIT).until(bucket::isAlone);
         assertThat(store.get("plain", "last")).isEqualTo(Store.bytes(3, 3 * MIB));
       }
     }
   }
 
   @Test
-  @DisplayName("B12: a mount whose command is killed goes away with it")
+  @DisplayName("B12: killing the mount command removes the mount")
   void aMountWhoseCommandIsKilledGoesAwayWithIt() throws Exception {
     try (var bucket = MountedBucket.mount(node, TREE)) {
       assertThat(listed(bucket)).contains("film.mkv");
       bucket.kill();
-      await("nothing is mounted, and nothing runs")
+      await("unmounted and child processes exited")
           .atMost(LIMIT)
           .until(() -> !bucket.isMounted() && bucket.isAlone());
     }
   }
 
   @Test
-  @DisplayName("B12: a mount whose command is killed goes away though somebody is in there")
+  @DisplayName("B12: killing the mount command removes a busy mount")
   void aMountInUseWhoseCommandIsKilledGoesAwayToo() throws Exception {
     try (var bucket = MountedBucket.mount(node, TREE)) {
       var visitor = bucket.visit();
       try {
-        assertThat(visitor.getInputStream().read()).as("is in there").isEqualTo('i');
+        assertThat(visitor.getInputStream().read()).as("process entered the mount").isEqualTo('i');
         bucket.kill();
-        await("nothing is mounted, and nothing runs")
+        await("unmounted and child processes exited")
             .atMost(LIMIT)
             .until(() -> !bucket.isMounted() && bucket.isAlone());
       } finally {
@@ -224,7 +223,7 @@ class MountIT {
   }
 
   @Test
-  @DisplayName("B12: what stands in the way of a mount is said, with what to do about it")
+  @DisplayName("B12: mount errors state the cause and a fix")
   void whatIsWrongIsSaid() throws Exception {
     var empty = Files.createDirectory(temp.resolve("empty")).toString();
     var bare =

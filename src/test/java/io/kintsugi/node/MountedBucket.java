@@ -13,10 +13,10 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/// `kintsugi mount` as a child process, and the directory that it gives.
+/// Runs `kintsugi mount` as a child process.
 ///
-/// The directory lies in a folder that nobody else goes through, and only other processes look into
-/// it: whoever waits for a file system waits for ever if nothing answers.
+/// The mount point is in a private temporary directory and is only accessed by other processes,
+/// because a hung FUSE mount would block the test JVM forever.
 final class MountedBucket implements AutoCloseable {
   private static final long LIMIT_SECONDS = 60;
   private static final int LOOK_MILLIS = 50;
@@ -33,7 +33,7 @@ final class MountedBucket implements AutoCloseable {
     words.addAll(List.of("--url", node.httpUrl()));
     words.addAll(Arrays.asList(more));
     var builder = new ProcessBuilder(command(words.toArray(String[]::new)));
-    // Settings of the one who runs the tests are not meant for this node, or this rclone.
+    // The caller's settings must not affect the command or rclone.
     builder.environment().keySet().removeIf(name -> name.startsWith("KINTSUGI_"));
     builder.environment().put("AWS_CA_BUNDLE", "/no/such/file");
     builder.environment().put("RCLONE_READ_ONLY", "no boolean");
@@ -51,7 +51,7 @@ final class MountedBucket implements AutoCloseable {
     return new MountedBucket(node, bucket, more);
   }
 
-  /// The command line as a process of its own.
+  /// Returns the command that runs the CLI in a new JVM.
   static String[] command(String... words) {
     var command = new ArrayList<String>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
@@ -74,7 +74,7 @@ final class MountedBucket implements AutoCloseable {
     return directory;
   }
 
-  /// The kernel's list of mounts is read, never the mount.
+  /// Reads the mount table, because accessing the mount could hang.
   boolean isMounted() throws IOException {
     var path = directory.toString().replace(" ", "\\040");
     return Files.readString(Path.of("/proc/self/mountinfo")).contains(" " + path + " ");
@@ -84,51 +84,49 @@ final class MountedBucket implements AutoCloseable {
     long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(LIMIT_SECONDS);
     while (!said().contains("mounted ")) {
       if (process.waitFor(LOOK_MILLIS, TimeUnit.MILLISECONDS) || System.nanoTime() > end) {
-        throw new AssertionError("it does not mount: " + said());
+        throw new AssertionError("Mount failed: " + said());
       }
     }
     children = process.descendants().toList();
   }
 
-  /// Words of all that it runs, as everybody on the machine can read them.
+  /// Returns the child processes' arguments, which any local user can read.
   String visibleWords() throws IOException {
     var words = new StringBuilder();
     for (var child : children) {
       try {
         words.append(Files.readString(Path.of("/proc/" + child.pid() + "/cmdline")));
       } catch (NoSuchFileException e) {
-        // Whoever helped to mount has ended, and shows nobody anything.
+        // The mount helper has already exited.
       }
     }
     return words.toString().replace('\0', ' ');
   }
 
-  /// Asks it to end by SIGTERM, as a terminal that is closed does.
+  /// Sends SIGTERM.
   void terminate() {
     process.destroy();
   }
 
-  /// Nothing of it can do anything more.
+  /// Sends SIGKILL.
   void kill() {
     process.destroyForcibly();
   }
 
-  /// How it ended.
   int awaitEnd(Duration limit) throws InterruptedException {
     if (!process.waitFor(limit.toMillis(), TimeUnit.MILLISECONDS)) {
-      throw new AssertionError("it does not end");
+      throw new AssertionError("The mount command did not exit");
     }
     return process.exitValue();
   }
 
-  /// Whoever has ended counts as alive until his parent takes note of it, but has no words any
-  /// more.
+  /// A zombie counts as alive but has no command line.
   boolean isAlone() {
     return children.stream()
         .noneMatch(child -> child.isAlive() && child.info().commandLine().isPresent());
   }
 
-  /// Somebody whose working directory it is, so that it cannot be unmounted in order.
+  /// Starts a process whose working directory is in the mount, which prevents a normal unmount.
   Process visit() throws IOException {
     return new ProcessBuilder(
             "sh", "-c", "cd \"$0\" && echo in && exec sleep 600", directory.toString())

@@ -11,10 +11,9 @@ import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/// Where the classes of a test's node are: those that were compiled last, or, in a whole build
-/// (`kintsugi.packed`), those that it has packed, and what a JVM makes of them when it reads them.
-/// That is kept by whoever comes first, and costs as much as a few starts; who comes meanwhile
-/// starts without.
+/// Chooses the class path for test nodes: the compiled classes or, with `kintsugi.packed`, the
+/// packaged jar plus an AOT cache for faster startup. The first test JVM creates the cache; others
+/// start without it in the meantime.
 final class NodeClasses {
   private static final boolean PACKED = Boolean.getBoolean("kintsugi.packed");
   private static final Path TARGET = Path.of("target").toAbsolutePath();
@@ -27,7 +26,6 @@ final class NodeClasses {
 
   private NodeClasses() {}
 
-  /// The words for it in a command.
   static synchronized List<String> words() {
     if (!PACKED) {
       return List.of("-cp", System.getProperty("java.class.path"));
@@ -79,7 +77,7 @@ final class NodeClasses {
     }
   }
 
-  /// So that it reads the classes that tests need most.
+  /// Loads the classes that most tests need.
   private static void beUsed(RunningNode node) {
     try (var store = new Store(node.s3Url())) {
       store.createBucket("used");

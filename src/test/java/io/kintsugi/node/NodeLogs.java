@@ -3,7 +3,7 @@ package io.kintsugi.node;
 import org.junit.jupiter.api.extension.AfterTestExecutionCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
-/// Prints what the nodes said where a test fails.
+/// JUnit extension that prints the nodes' recent log lines when a test fails.
 final class NodeLogs implements AfterTestExecutionCallback {
   @Override
   public void afterTestExecution(ExtensionContext context) {

@@ -20,7 +20,7 @@ import software.amazon.awssdk.core.SdkResponse;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 import software.amazon.awssdk.services.s3.model.S3Object;
 
-/// B7: what was read is served while every origin is away.
+/// Tests that cached data is served while all origins are down (B7).
 @ExtendWith(NodeLogs.class)
 class OfflineIT {
   private static final int DISKS = 8;
@@ -36,7 +36,6 @@ class OfflineIT {
     return bytes;
   }
 
-  /// Cached data is served while every origin is down, and says so (B7).
   @Test
   @DisplayName("test_serve_cached_offline")
   void whatWasReadIsServedWhileEveryOriginIsAway() throws Exception {
@@ -68,7 +67,7 @@ class OfflineIT {
         assertThat(http.firstMatchingHeader("x-kintsugi-served-from")).contains("cache");
         assertThat(http.firstMatchingHeader("x-kintsugi-cached-at")).isPresent();
       }
-      // What nobody kept cannot be had now, which is not the same as not being there.
+      // An uncached object must be reported as unavailable, not as missing.
       assertThatThrownBy(() -> store.get(BUCKET, "unread"))
           .isInstanceOfSatisfying(
               S3Exception.class, e -> assertThat(e.statusCode()).isEqualTo(503));
@@ -103,13 +102,13 @@ class OfflineIT {
   }
 
   @Test
-  @DisplayName("B7, B11: a federated bucket is listed and read while every origin is away")
+  @DisplayName("B7, B11: a federated bucket can be listed and read while all origins are down")
   void federatedBucketsAreRemembered(@TempDir Path directories) throws Exception {
     var nas = Files.createDirectories(directories.resolve("nas"));
     var away = directories.resolve("away");
     Files.createDirectories(nas.resolve("photos"));
     Files.write(nas.resolve("photos/a.jpg"), content(1, 500_000));
-    Files.writeString(nas.resolve("unread.txt"), "nobody asked for it");
+    Files.writeString(nas.resolve("unread.txt"), "never read");
     try (var node = node(data, 10);
         var store = new Store(node.s3Url())) {
       node.rest()
@@ -134,7 +133,7 @@ class OfflineIT {
       awaitComplete(node);
       var now = store.client().listObjectsV2(l -> l.bucket(BUCKET));
       assertThat(header(now, "x-kintsugi-as-of")).isEmpty();
-      assertThat(store.get(BUCKET, "unread.txt")).asString().isEqualTo("nobody asked for it");
+      assertThat(store.get(BUCKET, "unread.txt")).asString().isEqualTo("never read");
     }
     try (var node = node(data, 0)) {
       awaitComplete(node);
@@ -145,9 +144,9 @@ class OfflineIT {
     }
   }
 
-  /// It is asked again once it is known to be back.
+  /// Probes the origin, because it is only used again after a successful check.
   private static void awaitComplete(RunningNode node) {
-    await("all sources answer")
+    await("listing is complete")
         .atMost(LIMIT)
         .until(() -> {
           node.rest().post("/api/v1/origins/nas/check", "");
@@ -187,7 +186,7 @@ class OfflineIT {
     }
   }
 
-  /// A copy is finished a moment after its client has everything.
+  /// A cache entry is completed shortly after the client's read.
   private static int awaitCopies(RunningNode node, int expected) throws Exception {
     await()
         .atMost(LIMIT)

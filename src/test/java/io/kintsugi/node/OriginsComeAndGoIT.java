@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// An origin is added, one is drained and removed over REST while clients write and read (B1, C6).
+/// Adds one origin, then drains and removes another through REST under client load (B1, C6).
 @ExtendWith(NodeLogs.class)
 class OriginsComeAndGoIT {
   private static final Duration LIMIT = Duration.ofMinutes(2);
@@ -27,8 +27,8 @@ class OriginsComeAndGoIT {
   private static final int WRITERS = 2;
   private static final int BEFORE = 40;
 
-  /// Shards that cannot be counted on, of what was whole before anything moved. (A write may drop a
-  /// straggler under load, which has nothing to do with moves.)
+  /// Counts only the initial objects, because a write under load may skip a slow origin regardless
+  /// of any moves.
   private static final String SHORT =
       "SELECT count(*) FROM lost_shard x JOIN segment s USING (write_id)"
           + " JOIN version v ON v.version_id = s.owner_id"
@@ -53,7 +53,7 @@ class OriginsComeAndGoIT {
     var bytes = store.find(BUCKET, key);
     var wanted = Store.bytes(key.hashCode(), written.getOrDefault(key, 0));
     if (!java.util.Arrays.equals(bytes, wanted)) {
-      wrong.add(key + (bytes == null ? " is gone" : " is other bytes"));
+      wrong.add(key + (bytes == null ? " is missing" : " is corrupt"));
     }
     reads.incrementAndGet();
   }
@@ -93,7 +93,7 @@ class OriginsComeAndGoIT {
   }
 
   @Test
-  @DisplayName("C6: an origin comes and another goes under load, and nothing is lost or short")
+  @DisplayName("C6: adding and draining origins under load never reduces redundancy")
   @Tag("long")
   void originsComeAndGoUnderLoad() throws Exception {
     try (var node = RunningNode.start(data);
@@ -119,7 +119,7 @@ class OriginsComeAndGoIT {
                         .formatted(ninth));
         assertThat(made.path("marker").asText()).isEqualTo("ours");
         assertThat(made.path("source").asText()).isEqualTo("runtime");
-        await("writes reach the new one")
+        await("writes reach the new origin")
             .atMost(LIMIT)
             .until(
                 () -> node.rest().get("/api/v1/origins/disk-9/stats").path("writes").asLong() > 0);
@@ -139,7 +139,7 @@ class OriginsComeAndGoIT {
             });
         assertThat(seen.getLast()).as("moves are counted: %s", seen).isPositive();
         assertThat(seen.stream().distinct().count()).as("progress is seen").isGreaterThan(2);
-        assertThat(shortest).as("shards short of the wish").containsOnly(0L);
+        assertThat(shortest).as("lost shards during the drain").containsOnly(0L);
 
         node.rest().delete("/api/v1/origins/disk-3");
         assertThat(node.rest().get("/api/v1/origins").path("origins"))

@@ -13,8 +13,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/// T9: two of eight origins away, then a third. T12: they return with what was overwritten and
-/// deleted meanwhile.
+/// Takes two and then three of eight origins offline (T9). When they return, their stale shards
+/// must not resurrect overwritten or deleted objects (T12).
 @ExtendWith(NodeLogs.class)
 class OutageIT {
   private static final int BYTES = 2_500_000;
@@ -33,7 +33,7 @@ class OutageIT {
       store.createBucket(BUCKET);
       store.createBucket(STRICT);
     }
-    // What has returned is built on once it has stayed for as long.
+    // This is also how long a returned origin must be stable before restriping uses it.
     node.rest().put("/admin/policy/heal", "{\"rebuild_after\":\"5s\"}");
     node.rest().put("/api/v1/buckets/" + STRICT, "{\"on_shortage\":\"refuse\"}");
   }
@@ -70,7 +70,7 @@ class OutageIT {
   }
 
   @Test
-  @DisplayName("T9: with two away all is read and written narrower, with three nothing is lost")
+  @DisplayName("T9: outages lead to narrower stripes and no data loss")
   void whatIsWrittenInAnOutageIsLaidAnewAfterwards() throws Exception {
     try (var store = new Store(node.s3Url())) {
       put(store, "before");

@@ -22,8 +22,8 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Small objects in packs, and what a hammer does to packs: deleted, cut off, overwritten; read,
-/// scanned and healed as a user would (A3, A6, A7, G2).
+/// Deletes, truncates and corrupts pack files, then reads, scans and heals their objects (A3, A6,
+/// A7, G2).
 @ExtendWith(NodeLogs.class)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class PacksIT {
@@ -79,7 +79,7 @@ class PacksIT {
     }
   }
 
-  /// The packs of each origin that are not empty, ascending by origin.
+  /// Returns all non-empty packs, sorted by origin.
   private static List<Path> packs() throws Exception {
     try (var paths = Files.walk(data.resolve("origins"))) {
       return paths
@@ -90,7 +90,6 @@ class PacksIT {
     }
   }
 
-  /// Live shards in a pack.
   private static long rows(Path pack) throws Exception {
     var origin = data.resolve("origins").relativize(pack).getName(0);
     var rows =
@@ -128,7 +127,7 @@ class PacksIT {
 
   @Test
   @Order(1)
-  @DisplayName("small objects lie in packs, many in one, and come back byte for byte")
+  @DisplayName("Small objects share pack files and round-trip")
   void smallObjectsShareFiles() throws Exception {
     assertThat(new Disk(data).sizes()).isEmpty();
     assertThat(packs()).isNotEmpty().hasSizeLessThan(50);
@@ -148,7 +147,7 @@ class PacksIT {
 
   @Test
   @Order(2)
-  @DisplayName("A3: a deleted pack is found by names and sizes alone, and mended")
+  @DisplayName("A3: a quick scan detects a deleted pack, which is then healed")
   void aDeletedPackIsMended() throws Exception {
     autoHeal(false);
     var pack = packs().getFirst();
@@ -197,7 +196,7 @@ class PacksIT {
 
   @Test
   @Order(5)
-  @DisplayName("what was acknowledged is there after a kill, though packs have torn ends")
+  @DisplayName("Acknowledged objects survive a crash that leaves torn pack tails")
   void aKillLeavesPacksWithWhichTheNextLifeLives() throws Exception {
     for (var pack : packs()) {
       try (var file = FileChannel.open(pack, StandardOpenOption.APPEND)) {
@@ -213,7 +212,7 @@ class PacksIT {
       store.client().deleteObject(request -> request.bucket(BUCKET).key("after"));
     }
     assertThat(packs())
-        .as("a life never goes on with another's packs")
+        .as("a restarted node never appends to old packs")
         .hasSizeGreaterThan(before.size());
     assertThat(node.rest().wrong()).isEmpty();
     assertAllThere();

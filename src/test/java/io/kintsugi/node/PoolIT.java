@@ -30,7 +30,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/// What a pool is tried by, on a whole node with real disks (B1, B3, B6, C1 to C5).
+/// Tests pool statistics, placement strategies and read routing on a real node (B1, B3, B6, C1 to
+/// C5).
 @ExtendWith(NodeLogs.class)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class PoolIT {
@@ -64,7 +65,7 @@ class PoolIT {
         "{\"strategy\":\"%s\",\"layout\":{\"k\":%d,\"m\":%d}}".formatted(strategy, k, m));
   }
 
-  /// Where the shards of an object lie, by index.
+  /// Returns the origin of each shard, ordered by shard index.
   private static List<String> places(String bucket, String key) throws Exception {
     return new CatalogRows(data)
         .read(
@@ -146,8 +147,8 @@ class PoolIT {
     var all = new String[] {"disk-1", "disk-2", "disk-3", "disk-4", "disk-5"};
     for (int size : new int[] {SMALL, LARGE}) {
       store.put("everywhere", "k" + size, Store.bytes(size, size));
-      // A disk that was late has its copy a moment later.
-      await("a copy everywhere")
+      // A slow disk receives its replica shortly afterwards.
+      await("a replica on every origin")
           .atMost(LIMIT)
           .untilAsserted(
               () -> assertThat(places("everywhere", "k" + size)).containsExactlyInAnyOrder(all));
@@ -181,12 +182,12 @@ class PoolIT {
       assertThat(e.statusCode()).isEqualTo(503);
       return String.valueOf(e.getMessage());
     }
-    throw new AssertionError("it was taken");
+    throw new AssertionError("The write was accepted");
   }
 
   @Test
   @Order(4)
-  @DisplayName("C1: under ConsistentHash a key stays where it is, and only a new disk moves it")
+  @DisplayName("C1: ConsistentHash placement is stable and only moves keys to a new origin")
   void theKeySaysWhere() throws Exception {
     bucket("by-key", "ConsistentHash", 1, 1);
     int keys = 30;
@@ -194,7 +195,7 @@ class PoolIT {
     for (int i = 0; i < keys; i++) {
       before.add(put("by-key", i));
     }
-    assertThat(new HashSet<>(before)).as("they spread").hasSizeGreaterThan(DISKS);
+    assertThat(new HashSet<>(before)).as("distinct placements").hasSizeGreaterThan(DISKS);
     for (int i = 0; i < keys; i++) {
       assertThat(put("by-key", i)).isEqualTo(before.get(i));
     }
@@ -243,7 +244,7 @@ class PoolIT {
     rest.post("/api/v1/origins/disk-1/health", "{\"state\":\"measured\"}");
   }
 
-  /// What was heard of an origin reaches the readers a moment later.
+  /// Origin state reaches the read path asynchronously.
   private static void awaitReadsFrom(String origin, String other) {
     await("reads from " + origin)
         .atMost(LIMIT)
@@ -277,9 +278,9 @@ class PoolIT {
 
   @Test
   @Order(8)
-  @DisplayName("C1: what was written before a disk came is copied there, too")
+  @DisplayName("C1: existing replicated objects are copied to a new origin")
   void whatWasWrittenBeforeIsEverywhere() throws Exception {
-    // Else those that were away are not relied on before five minutes.
+    // Otherwise origins that were down are not used for five minutes.
     rest.put("/admin/policy/heal", "{\"rebuild_after\":\"1s\"}");
     for (var key : EARLIER) {
       await(key + " on all disks")
@@ -298,11 +299,11 @@ class PoolIT {
 
   @Test
   @Order(9)
-  @DisplayName("C6, C3: a disk is drained of what all others have, never below replication_factor")
+  @DisplayName("C6, C3: a drain drops surplus replicas but never goes below replication_factor")
   void whatAllOthersHaveIsGivenUp() throws Exception {
     rest.patch("/api/v1/pool", "{\"replication_factor\":6}");
     rest.post("/api/v1/origins/disk-6/drain", "{\"action\":\"start\"}");
-    await("all else has left")
+    await("only replicated segments remain")
         .atMost(LIMIT)
         .pollInterval(Duration.ofMillis(100))
         .untilAsserted(() -> {

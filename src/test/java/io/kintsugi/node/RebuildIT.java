@@ -23,8 +23,8 @@ import software.amazon.awssdk.services.s3.model.CompletedPart;
 import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/// G1: the storage describes itself. A node whose database is gone, or older than its origins, says
-/// so, writes nothing, and brings the catalog back from the origins.
+/// Tests that a node whose database is lost or older than its origins fences the catalog and can
+/// rebuild it from the origins (G1).
 @ExtendWith(NodeLogs.class)
 class RebuildIT {
   private static final int PART_BYTES = 5 * 1024 * 1024;
@@ -34,14 +34,13 @@ class RebuildIT {
   @TempDir private Path data;
   @TempDir private Path elsewhere;
 
-  /// What a client knows of the store.
   private static final class Known {
     final Map<String, byte[]> objects = new HashMap<>();
     String uploadId = "";
   }
 
   @Test
-  @DisplayName("G1: killed under load, its database and two origins lost: every row is back")
+  @DisplayName("G1: all rows are restored after losing the database and two origins under load")
   void aLostDatabaseIsNoticedAndRebuiltFromTheOriginsThatAreLeft() throws Exception {
     try (var node = RunningNode.start(data)) {
       var known = fill(node);
@@ -53,7 +52,7 @@ class RebuildIT {
       var lost = RebuildRows.of(data);
       node.killPostgres();
       remove(data.resolve("postgres"));
-      // Two of the three that the journal lies on.
+      // Remove two of the three journal replicas.
       remove(data.resolve("origins").resolve(journalled.get(0).asText()));
       remove(data.resolve("origins").resolve(journalled.get(1).asText()));
       node.restart();
@@ -72,7 +71,7 @@ class RebuildIT {
       holds(node, known);
       assertThat(node.rest().get("/admin/policy/scan").path("bandwidth_limit_mbps").asInt())
           .isEqualTo(77);
-      // Shards that nobody knows a place for find one on the new disks.
+      // Replace the lost disks so that their shards can be rebuilt.
       for (var origin : List.of(journalled.get(0), journalled.get(1))) {
         Files.createDirectory(data.resolve("origins").resolve(origin.asText()));
         node.rest().post("/api/v1/origins/" + origin.asText() + "/replace", "");
@@ -82,7 +81,7 @@ class RebuildIT {
   }
 
   @Test
-  @DisplayName("G1: small objects of the last moment, of which only packs tell, are back")
+  @DisplayName("G1: unjournaled small objects are recovered from packs")
   @Tag("long")
   void whatOnlyPacksTellOfIsBack() throws Exception {
     try (var node = RunningNode.start(data)) {
@@ -136,7 +135,7 @@ class RebuildIT {
     }
   }
 
-  /// Everything that a catalog keeps; afterwards it lies in the journal.
+  /// Creates every kind of catalog record.
   private static Known fill(RunningNode node) throws Exception {
     var known = new Known();
     try (var store = new Store(node.s3Url())) {
@@ -162,7 +161,7 @@ class RebuildIT {
     known.objects.put(key, body);
   }
 
-  /// One upload completed, one left open with a part.
+  /// Completes one upload and leaves another open with one part.
   private static void multipart(Store store, Known known) {
     var client = store.client();
     var first = Store.bytes(201, PART_BYTES);
@@ -200,7 +199,7 @@ class RebuildIT {
         .eTag();
   }
 
-  /// Every object byte for byte, nothing that was deleted, and the open upload can be completed.
+  /// Asserts that objects are intact, deletes are preserved and the open upload can be completed.
   private static void holds(RunningNode node, Known known) {
     try (var store = new Store(node.s3Url())) {
       assertThat(store.client().listBuckets().buckets().stream().map(b -> b.name()))
@@ -244,7 +243,7 @@ class RebuildIT {
       assertThatThrownBy(() -> store.put("photos", "x", new byte[10]))
           .isInstanceOfSatisfying(
               S3Exception.class, refused -> assertThat(refused.statusCode()).isEqualTo(503));
-      // "Not found" would be a lie: nobody knows.
+      // NoSuchKey would be wrong, because the object may exist.
       assertThatThrownBy(() -> store.get("photos", "photo-3"))
           .isInstanceOf(S3Exception.class)
           .isNotInstanceOf(NoSuchKeyException.class);
@@ -260,7 +259,7 @@ class RebuildIT {
     words.addAll(List.of(flags));
     var ended = new Command(elsewhere).run(words.toArray(String[]::new));
     if (flags.length == 0) {
-      await("the catalog in use")
+      await("catalog fence lifted")
           .atMost(Duration.ofSeconds(20))
           .until(() -> node.rest().get("/admin/catalog").path("state").asText().equals("free"));
     }

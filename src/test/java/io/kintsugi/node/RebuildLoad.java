@@ -16,8 +16,8 @@ import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import software.amazon.awssdk.core.exception.SdkException;
 
-/// Clients that write, overwrite, copy and delete until their node dies, and remember what they
-/// were told.
+/// Clients that write, overwrite, copy and delete until the node is killed, recording which
+/// operations were acknowledged.
 final class RebuildLoad {
   private static final String BUCKET = "load";
   private static final int CLIENTS = 3;
@@ -27,12 +27,11 @@ final class RebuildLoad {
   private static final int PUT_BYTES_MAX = 6_000;
   private static final int ONLY_PUT = 7;
 
-  /// However slow the machine is.
+  /// Guarantees enough changes on slow machines.
   private static final int STEPS_MIN = 150;
 
   private static final Duration LIMIT = Duration.ofMinutes(2);
 
-  /// Nothing lies under the key.
   private static final byte[] NOTHING = {};
 
   private final Map<String, byte[]> told = new ConcurrentHashMap<>();
@@ -49,13 +48,12 @@ final class RebuildLoad {
     this.putsOnly = putsOnly;
   }
 
-  /// Begins, and comes back after so long, while it goes on.
+  /// Starts the clients and returns after `duration`, leaving them running.
   static RebuildLoad run(RunningNode node, Duration duration) throws InterruptedException {
     return new RebuildLoad(CLIENTS, false).begin(node, duration);
   }
 
-  /// The same with small objects that are written and overwritten, and nothing else: nothing waits
-  /// for the journal.
+  /// Like [#run], but only with small PUTs, which do not wait for the journal.
   static RebuildLoad runSmallPuts(RunningNode node, Duration duration) throws InterruptedException {
     return new RebuildLoad(PUT_CLIENTS, true).begin(node, duration);
   }
@@ -69,7 +67,7 @@ final class RebuildLoad {
       clients.add(Thread.ofPlatform().start(() -> work(node.s3Url(), client)));
     }
     assertThat(time.await(duration.toMillis(), TimeUnit.MILLISECONDS)).isFalse();
-    Awaitility.await("enough is done").atMost(LIMIT).until(() -> steps.get() >= STEPS_MIN);
+    Awaitility.await("minimum number of operations").atMost(LIMIT).until(() -> steps.get() >= STEPS_MIN);
     return this;
   }
 
@@ -81,7 +79,7 @@ final class RebuildLoad {
         step(store, random, key, i);
       }
     } catch (SdkException e) {
-      // The node is gone, as it should be.
+      // Expected: the node was killed.
       assertThat(told).isNotEmpty();
     }
   }
@@ -119,7 +117,7 @@ final class RebuildLoad {
     steps.incrementAndGet();
   }
 
-  /// Waits until every client has noticed.
+  /// Waits for all clients to exit.
   void await() throws InterruptedException {
     for (var client : clients) {
       client.join(Duration.ofSeconds(60));
@@ -127,7 +125,7 @@ final class RebuildLoad {
     }
   }
 
-  /// Every key has what its client was told, or what was under way when the node died.
+  /// Asserts that each key has its acknowledged content or the one in flight at the crash.
   void assertHeld(RunningNode node) {
     try (var store = new Store(node.s3Url())) {
       told.forEach((key, body) -> {

@@ -10,16 +10,13 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 
-/// The rows of a catalog that a rebuild must bring back.
+/// Dump of the catalog rows that a rebuild must restore.
 ///
-/// What may differ: numbers of buckets, which nobody sees; `verified`, which the next scan finds
-/// out; scans, heals and coverage, which are no truth but work; and whatever was written in the
-/// last second, behind the end of the journal: committed and not in it, or whole on the origins and
-/// not yet committed. Those keys are told apart by the changes behind that end, in either catalog,
-/// and their objects are held to what the clients were told.
+/// Internal bucket ids, `verified` timestamps and scan and heal state are excluded. So are keys
+/// changed after the end of the journal in either catalog; [RecoveryWorkload] checks those.
 ///
 /// @param changes `seq kind bucket/key` of every change
-/// @param rows by table, each behind its `bucket/key` and a tab
+/// @param rows by table, each prefixed with `bucket/key` and a tab
 record RebuildRows(List<String> changes, Map<String, List<String>> rows) {
   private static final String NO_KEY = "''";
   private static final String OF_VERSION = "b.name || '/' || r.key";
@@ -63,7 +60,7 @@ record RebuildRows(List<String> changes, Map<String, List<String>> rows) {
             .formatted(key, table, join));
   }
 
-  /// Holds a rebuilt catalog to this lost one, up to the last change that the journal knew.
+  /// Asserts that the rebuilt catalog matches this one up to the last journaled change.
   void assertSame(RebuildRows rebuilt, long lastSeq) {
     var uncertain = new HashSet<String>();
     var all = new ArrayList<>(changes);
@@ -74,14 +71,14 @@ record RebuildRows(List<String> changes, Map<String, List<String>> rows) {
         uncertain.add(words[2]);
       }
     }
-    assertThat(lastSeq).as("changes that the journal knows").isGreaterThan(100);
+    assertThat(lastSeq).as("journaled changes").isGreaterThan(100);
     assertThat(rebuilt.changes().subList(0, Math.toIntExact(lastSeq)))
         .as("changes")
         .isEqualTo(changes.subList(0, Math.toIntExact(lastSeq)));
     rows.forEach((table, before) -> {
       var after = rebuilt.rows().getOrDefault(table, List.of());
       assertThat(certain(after, uncertain))
-          .as("rows of %s, but for %s", table, uncertain)
+          .as("rows of %s, except %s", table, uncertain)
           .isEqualTo(certain(before, uncertain));
       assertThat(before).as("rows of %s", table).isNotEmpty();
     });

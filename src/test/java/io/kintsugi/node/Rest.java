@@ -15,12 +15,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 
-/// The REST edge of a running node, as a test asks it.
+/// REST client for end-to-end tests, with helpers that wait for scans and heals.
 final class Rest {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final Duration LIMIT = Duration.ofMinutes(3);
 
-  /// What a killed node had claimed is taken up at once.
+  /// Need not cover a lease, since a restarted node resumes its tasks immediately.
   private static final Duration HEAL_LIMIT = Duration.ofSeconds(60);
 
   private static final Set<String> SCAN_ENDS = Set.of("Completed", "Cancelled", "Failed");
@@ -55,7 +55,7 @@ final class Rest {
     return send("PATCH", path, body);
   }
 
-  /// The body of a refusal.
+  /// Asserts the status code and returns the response body.
   String refused(String method, String path, int status) throws Exception {
     return refused(method, path, "", status);
   }
@@ -73,7 +73,7 @@ final class Rest {
     return response.body();
   }
 
-  /// The `data` of a success.
+  /// Asserts success and returns the `data` field.
   private JsonNode send(String method, String path, String body) throws Exception {
     var request =
         HttpRequest.newBuilder(URI.create(url + path))
@@ -84,7 +84,7 @@ final class Rest {
             .build();
     var response = http.send(request, BodyHandlers.ofString());
     assertThat(response.statusCode())
-        .as("%s %s answers %s", method, path, response.body())
+        .as("%s %s returned %s", method, path, response.body())
         .isBetween(200, 299);
     var tree = JSON.readTree(response.body());
     assertThat(tree.path("success").asBoolean()).isTrue();
@@ -124,7 +124,7 @@ final class Rest {
             state -> HEAL_ENDS.contains(state.path("status").asText()));
   }
 
-  /// Scans every byte once all heals that are due have ended; what is wrong then.
+  /// Waits for full redundancy, runs a deep scan and returns its issues.
   List<String> wrong() throws Exception {
     awaitWhole();
     var state = awaitScan(startScan("Deep"));
@@ -134,13 +134,13 @@ final class Rest {
     return issues;
   }
 
-  /// Waits until no object lacks a shard that its layout gives it.
+  /// Waits until every object has all the shards of its layout.
   void awaitWhole() {
     awaitWhole(HEAL_LIMIT);
   }
 
   void awaitWhole(Duration limit) {
-    await("all objects whole")
+    await("full redundancy")
         .atMost(limit)
         .pollInterval(Duration.ofMillis(200))
         .ignoreExceptions()

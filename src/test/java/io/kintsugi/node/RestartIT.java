@@ -25,10 +25,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Stopped and started again a node has lost nothing (A7); started wrongly it says why.
+/// Tests that a restart loses no data or progress (A7), and that startup errors are concise.
 @ExtendWith(NodeLogs.class)
 class RestartIT {
-  /// Enough for several leaves: 256 names are drawn for each of them, nine for an object.
+  /// Enough for several partitions: each holds 256 ids and an object uses nine.
   private static final int OBJECTS = 200;
 
   private static final int OBJECT_BYTES = 140_000;
@@ -37,7 +37,7 @@ class RestartIT {
   private static final int WRITERS = 8;
   private static final String BUCKET = "cursor";
 
-  /// A machine that stands still for less than 5 s is not the node's fault.
+  /// Event loop stalls under 5 s are attributed to the test machine.
   private static final Pattern PAUSE = Pattern.compile("has been blocked for [2-4][0-9]{3} ms");
 
   @TempDir private static Path data;
@@ -86,8 +86,8 @@ class RestartIT {
     assertThat(node.rest().wrong()).isEmpty();
   }
 
-  /// A7: the scan goes on where it was, which is seen by what it does not see: a leaf that it was
-  /// through with is broken before it goes on, and keeps the date of its verification.
+  /// A7: damages an already scanned partition while the node is down. The resumed scan must not
+  /// report that damage or update the partition's verification time.
   @Test
   void aKilledNodeGoesOnInTheMiddleOfItsScanAndWithItsHeals() throws Exception {
     putObjects();
@@ -100,10 +100,10 @@ class RestartIT {
     for (int i = 0; i < OBJECTS; i += BROKEN_EACH) {
       breakOne(objects, "object-" + i, broken);
     }
-    // One leaf after the other, each of them in seconds.
+    // Scan one partition at a time, slowly.
     rest.put("/admin/policy/scan", "{\"concurrent_scanners\":1,\"bandwidth_limit_mbps\":3}");
     var id = startScan(rest);
-    await("a scan that is through with a leaf")
+    await("scan finished a partition")
         .atMost(Duration.ofSeconds(60))
         .pollInterval(Duration.ofMillis(50))
         .until(() -> saved(id).at("/figures/objects").asInt() >= SCANNED_BEFORE_KILL);
@@ -114,7 +114,7 @@ class RestartIT {
     var before = verifiedUpTo(passed);
     assertThat(before).isNotEmpty();
     breakOne(objects, inLeaf(objects, leaf -> leaf.compareTo(passed) > 0), broken);
-    // Not noted: the scan was here.
+    // Not expected in the results, because this partition was already scanned.
     breakOne(objects, inLeaf(objects, leaf -> leaf.compareTo(passed) <= 0), new TreeMap<>());
     node.restart();
 
@@ -125,7 +125,7 @@ class RestartIT {
     assertThat(end.path("status").asText()).isEqualTo("Completed");
     assertThat(scanned(end)).isEqualTo(OBJECTS);
     assertThat(verifiedUpTo(passed))
-        .as("leaves up to %s are not read again", passed)
+        .as("partitions up to %s are not scanned again", passed)
         .isEqualTo(before);
     assertThat(missing(id)).isEqualTo(broken);
 
@@ -167,7 +167,6 @@ class RestartIT {
     return scan.at("/progress/objects_scanned").asLong();
   }
 
-  /// Where the scan is, as it is kept for the next life of the node.
   private static JsonNode saved(String scanId) throws Exception {
     var number = scanId.substring("scan-".length());
     var state =
@@ -177,7 +176,7 @@ class RestartIT {
     return new ObjectMapper().readTree(state);
   }
 
-  /// When the leaves up to this one were read to the last byte, on each origin.
+  /// Returns the deep verification times, per origin, of the partitions up to the given one.
   private static List<String> verifiedUpTo(String leaf) throws Exception {
     return new CatalogRows(data)
         .read(
@@ -187,14 +186,13 @@ class RestartIT {
                 + " ORDER BY leaf, origin_id");
   }
 
-  /// Takes one more shard of an object away, and counts it.
+  /// Deletes one shard of an object and counts it in `broken`.
   private static void breakOne(
       Map<String, List<Path>> objects, String key, Map<String, Integer> broken) throws Exception {
     Files.delete(objects.getOrDefault(key, List.of()).removeFirst());
     broken.merge(key, 1, Integer::sum);
   }
 
-  /// An object in such a leaf.
   private static String inLeaf(Map<String, List<Path>> objects, Predicate<String> isMeant) {
     return objects.entrySet().stream()
         .filter(object -> isMeant.test(Disk.leaf(object.getValue().getFirst())))
@@ -203,7 +201,7 @@ class RestartIT {
         .orElseThrow();
   }
 
-  /// How many shards of each object the scan missed.
+  /// Returns the number of missing shards that the scan reported per object.
   private static Map<String, Integer> missing(String scanId) throws Exception {
     var number = scanId.substring("scan-".length());
     var missing = new TreeMap<String, Integer>();
@@ -281,7 +279,7 @@ class RestartIT {
     assertThat(node.rest().get("/status/health").path("version").asText()).isNotEmpty();
   }
 
-  /// Exactly one line is the node's word on the matter; the rest is its log and the JVM's.
+  /// Asserts a single error line and no stack trace. Log lines are ignored.
   private static void assertOneLine(RunningNode.Ended ended, String naming) {
     var said = ended.lines().stream().filter(line -> line.startsWith("kintsugi: ")).toList();
     assertThat(said)

@@ -24,10 +24,10 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/// The real node as a child process, on free ports and a data directory of its own. It starts from
-/// a database that was made before, with a compiler that is quick rather than thorough, and without
-/// vectors, unless the system property `kintsugi.node` is `product`. The demonstration's test runs
-/// everything as a user does, from nothing.
+/// Runs a real node as a child process, with free ports and its own data directory.
+///
+/// For fast startup it uses a template database, and only the C1 compiler without the Vector API
+/// unless `-Dkintsugi.node=product` is set. [DemoIT] covers an unmodified start from scratch.
 public final class RunningNode implements AutoCloseable {
   private static final Pattern READY = Pattern.compile("ready http=(\\S+) s3=(\\S+)");
   private static final long START_SECONDS = 180;
@@ -38,11 +38,10 @@ public final class RunningNode implements AutoCloseable {
           "--add-modules=jdk.incubator.vector",
           "@" + Path.of("bin/compiler.options").toAbsolutePath());
 
-  /// Also those that have ended, until the next one starts: a test that fails closes its nodes
-  /// before anybody asks what they said.
+  /// Keeps stopped nodes until the next start, because a failing test closes its nodes before their
+  /// logs are printed.
   private static final List<RunningNode> STARTED = new CopyOnWriteArrayList<>();
 
-  /// How a node ended that was not to start, and what it said.
   record Ended(int code, List<String> lines) {}
 
   private final Path data;
@@ -61,14 +60,12 @@ public final class RunningNode implements AutoCloseable {
     this.process = launch(options);
   }
 
-  /// Starts one and waits until it serves.
+  /// Starts a node and waits until it is ready.
   public static RunningNode start(Path data, String... flags) {
     return start(data, List.of(), flags);
   }
 
-  /// Starts one by another program.
-  ///
-  /// @param through words to put before the command
+  /// Starts a node through a wrapper command, such as `nsenter`.
   static RunningNode start(Path data, List<String> through, String... flags) {
     var all = new ArrayList<>(List.of("--data", data.toString()));
     all.addAll(List.of(flags));
@@ -79,7 +76,7 @@ public final class RunningNode implements AutoCloseable {
     return served(new RunningNode(data, through, all));
   }
 
-  /// Starts one whose JVM is told something more, for this life only.
+  /// The option does not apply to restarts.
   static RunningNode startWith(String option, Path data) {
     provide(data);
     var flags = List.of("--data", data.toString(), "--http-port", "0", "--s3-port", "0");
@@ -99,7 +96,7 @@ public final class RunningNode implements AutoCloseable {
     return node;
   }
 
-  /// Runs a node that must not start; what it said and how it ended.
+  /// Runs a node whose startup is expected to fail.
   static Ended refused(Path workDirectory, String... flags) throws Exception {
     return refused(workDirectory, List.of(), flags);
   }
@@ -117,7 +114,7 @@ public final class RunningNode implements AutoCloseable {
     }
     if (!process.waitFor(START_SECONDS, TimeUnit.SECONDS)) {
       process.destroyForcibly();
-      throw new AssertionError("a node that must not start runs: " + lines);
+      throw new AssertionError("Expected startup to fail, but the node is running: " + lines);
     }
     return new Ended(process.exitValue(), lines);
   }
@@ -142,7 +139,7 @@ public final class RunningNode implements AutoCloseable {
     return command;
   }
 
-  /// No setting of the one who runs the tests reaches the node.
+  /// Removes inherited settings and ties the node's lifetime to this JVM.
   private static void clean(ProcessBuilder builder) {
     builder.environment().keySet().removeIf(name -> name.startsWith("KINTSUGI_"));
     builder.environment().put("KINTSUGI_PARENT", Long.toString(ProcessHandle.current().pid()));
@@ -177,10 +174,10 @@ public final class RunningNode implements AutoCloseable {
         }
       }
     } catch (IOException e) {
-      // A killed process may leave its pipe in any state.
+      // Expected when the process is killed.
       log.add("(log ended: " + e.getMessage() + ")");
     }
-    served.completeExceptionally(new IOException("the node ended before it served"));
+    served.completeExceptionally(new IOException("The node exited before it was ready"));
   }
 
   private void awaitReady() {
@@ -190,7 +187,7 @@ public final class RunningNode implements AutoCloseable {
       s3Url = urls[1];
     } catch (ExecutionException | TimeoutException | InterruptedException e) {
       close();
-      throw new AssertionError("the node does not serve:\n" + tail(), e);
+      throw new AssertionError("The node did not become ready:\n" + tail(), e);
     }
   }
 
@@ -210,12 +207,10 @@ public final class RunningNode implements AutoCloseable {
     return new Rest(httpUrl);
   }
 
-  /// Ends the JVM in the middle of whatever it does.
   void killJvm() throws InterruptedException {
     process.destroyForcibly().waitFor();
   }
 
-  /// Ends the JVM and its PostgreSQL in the middle of whatever they do.
   void killJvmAndPostgres() throws IOException, InterruptedException {
     var postgres = postgres();
     process.destroyForcibly();
@@ -224,7 +219,7 @@ public final class RunningNode implements AutoCloseable {
     postgres.onExit().join();
   }
 
-  /// What a killed JVM left behind. Its children end by themselves, and write until then.
+  /// Kills PostgreSQL and waits for its children, which keep writing until they exit.
   void killPostgres() throws IOException {
     var postgres = postgres();
     var ends =
@@ -235,7 +230,7 @@ public final class RunningNode implements AutoCloseable {
     ends.forEach(CompletableFuture::join);
   }
 
-  /// Stands still until it is told to go on, or is killed.
+  /// Suspends the process with SIGSTOP.
   void freeze() throws IOException, InterruptedException {
     signal("STOP");
   }
@@ -252,16 +247,16 @@ public final class RunningNode implements AutoCloseable {
     var file = data.resolve("postgres/data/postmaster.pid");
     long pid = Long.parseLong(Files.readAllLines(file).getFirst().strip());
     return ProcessHandle.of(pid)
-        .orElseThrow(() -> new AssertionError("PostgreSQL does not run: " + pid));
+        .orElseThrow(() -> new AssertionError("PostgreSQL is not running: " + pid));
   }
 
-  /// Asks it to stop by SIGTERM; how long that took. The JVM then ends with 143.
+  /// Sends SIGTERM and returns how long the shutdown took.
   Duration terminate() throws InterruptedException {
     long begin = System.nanoTime();
-    // `destroy` of the process itself would close its output, which it may still write to.
+    // `Process.destroy` would also close the output pipe, which the node still writes to.
     process.toHandle().destroy();
     if (!process.waitFor(START_SECONDS, TimeUnit.SECONDS)) {
-      throw new AssertionError("the node does not stop:\n" + tail());
+      throw new AssertionError("The node did not stop:\n" + tail());
     }
     return Duration.ofNanos(System.nanoTime() - begin);
   }
@@ -270,18 +265,18 @@ public final class RunningNode implements AutoCloseable {
     return process.exitValue();
   }
 
-  /// Starts it again on the same data directory, with free ports anew.
+  /// Restarts on the same data directory, with new ports.
   void restart() {
     process = launch();
     awaitReady();
   }
 
-  /// Starts it again, and does not wait for it.
+  /// Restarts without waiting for readiness.
   void beginRestart() {
     process = launch();
   }
 
-  /// Starts it again, to kill itself at a point; false if it came there before it served.
+  /// Restarts with a crash point armed. Returns false if the node crashed during startup.
   boolean restartToDie(String point) throws Exception {
     process = launch("-D" + CrashPoint.PROPERTY + "=" + point);
     try {
@@ -294,12 +289,12 @@ public final class RunningNode implements AutoCloseable {
     }
   }
 
-  /// Files that it has open below a folder.
+  /// Returns the files under `directory` that the node has open.
   List<Path> openFiles(Path directory) throws IOException {
     var open = new ArrayList<Path>();
     try (var links = Files.list(Path.of("/proc/" + process.pid() + "/fd"))) {
       for (var link : (Iterable<Path>) links::iterator) {
-        // One that was closed meanwhile is not there any more.
+        // The descriptor may have been closed since the listing.
         var target = Files.exists(link) ? Files.readSymbolicLink(link) : link;
         if (target.startsWith(directory)) {
           open.add(target);
@@ -311,7 +306,6 @@ public final class RunningNode implements AutoCloseable {
     return open;
   }
 
-  /// How many files, connections and the like it has open.
   int descriptors() throws IOException {
     try (var links = Files.list(Path.of("/proc/" + process.pid() + "/fd"))) {
       return (int) links.count();
@@ -323,7 +317,7 @@ public final class RunningNode implements AutoCloseable {
     return new Command(data).succeed(jcmd, Long.toString(process.pid()), request);
   }
 
-  /// How many instances of each of our classes somebody still holds on to, a line each.
+  /// Returns the live instance counts of Kintsugi classes, each terminated by a semicolon.
   String held() throws Exception {
     return jcmd("GC.class_histogram")
         .lines()
@@ -332,13 +326,13 @@ public final class RunningNode implements AutoCloseable {
         .collect(Collectors.joining());
   }
 
-  /// The heap that it still uses after all garbage is gone.
+  /// Returns the used heap after a full GC.
   long heapBytes() throws Exception {
     jcmd("GC.run");
     var said = jcmd("GC.heap_info");
     var used = Pattern.compile("used ([0-9]+)K").matcher(said);
     if (!used.find()) {
-      throw new AssertionError("no heap in: " + said);
+      throw new AssertionError("Cannot parse heap usage from: " + said);
     }
     return Long.parseLong(used.group(1)) * 1024;
   }
@@ -347,12 +341,12 @@ public final class RunningNode implements AutoCloseable {
     return process.isAlive();
   }
 
-  /// Waits until it has ended by itself; false if it has not.
+  /// Returns false if the process is still running after the timeout.
   boolean awaitEnd(Duration limit) throws InterruptedException {
     return process.waitFor(limit.toMillis(), TimeUnit.MILLISECONDS);
   }
 
-  /// Asks it to stop by SIGTERM, and does not wait.
+  /// Sends SIGTERM without waiting.
   void askToStop() {
     process.destroy();
   }
@@ -363,12 +357,11 @@ public final class RunningNode implements AutoCloseable {
     }
   }
 
-  /// What the nodes said.
   static String tails() {
     return String.join("\n\n", STARTED.stream().map(RunningNode::tail).toList());
   }
 
-  /// Stops it and its PostgreSQL, by force if need be.
+  /// Stops the node and its PostgreSQL, forcibly if necessary.
   @Override
   public void close() {
     process.destroy();

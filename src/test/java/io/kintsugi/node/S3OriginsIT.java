@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// A node of eight origins, two of which are buckets of another server (B1).
+/// Tests a node with six local and two S3 origins (B1).
 @ExtendWith(NodeLogs.class)
 class S3OriginsIT {
   private static final String BUCKET = "mixed";
@@ -112,7 +112,7 @@ class S3OriginsIT {
   }
 
   @Test
-  @DisplayName("B1: a prefix that nobody has used yet is taken in while the node runs")
+  @DisplayName("B1: an unused prefix can be added as an origin at runtime")
   void aNewPrefixIsTakenIn() throws Exception {
     var made = node.rest().post("/api/v1/origins", cloud("cloud-3", S3Servers.BUCKET));
     assertThat(made.path("marker").asText()).as(made.toString()).isEqualTo("ours");

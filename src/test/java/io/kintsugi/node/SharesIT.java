@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// B1, B9: a node of two disks, to which an SFTP box and an SMB share are added while it runs.
+/// Adds an SFTP server and an SMB share to a running node with two disks (B1, B9).
 @ExtendWith(NodeLogs.class)
 class SharesIT {
   private static final String BUCKET = "shares";
@@ -24,7 +24,7 @@ class SharesIT {
   @TempDir private Path temp;
 
   @Test
-  @DisplayName("B1: shares of other machines hold shards, are read, lost, and come back")
+  @DisplayName("B1: network shares store shards and recover from outages")
   void sharesHoldShardsAreLostAndComeBack() throws Exception {
     var data = temp.resolve("data");
     try (var ssh = SshServer.start(Files.createDirectories(temp.resolve("ssh")));
@@ -40,7 +40,7 @@ class SharesIT {
           store.put(BUCKET, "object-" + i, Store.bytes(i, BYTES));
         }
         node.rest().awaitWhole();
-        assertThat(shards(ssh.data())).as("on the SFTP box").isGreaterThanOrEqualTo(OBJECTS);
+        assertThat(shards(ssh.data())).as("on the SFTP server").isGreaterThanOrEqualTo(OBJECTS);
         assertThat(shards(samba.data())).as("on the SMB share").isGreaterThanOrEqualTo(OBJECTS);
         assertAllThere(store);
         assertThat(node.rest().wrong()).isEmpty();
@@ -48,16 +48,16 @@ class SharesIT {
         ssh.kill();
         assertAllThere(store);
         ssh.restart();
-        await("the SFTP box is back")
+        await("SFTP origin recovered")
             .atMost(LIMIT)
             .until(() -> health(node, "box").equals("healthy"));
         assertThat(node.rest().wrong()).isEmpty();
         assertSecret(node);
       }
-      // What was added, and its credentials, outlive the process.
+      // Origins added at runtime, and their credentials, survive a restart.
       try (var node = RunningNode.start(data, "--origins", "2");
           var store = new Store(node.s3Url())) {
-        await("all are back").atMost(LIMIT).until(() -> health(node, "nas").equals("healthy"));
+        await("SMB origin healthy").atMost(LIMIT).until(() -> health(node, "nas").equals("healthy"));
         assertAllThere(store);
         assertThat(node.rest().wrong()).isEmpty();
         assertSecret(node);

@@ -21,8 +21,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// A node of which one origin is a mount (by FUSE) that becomes slow, then freezes, then thaws (B4,
-/// B6, B9, G3).
+/// Tests a node with a FUSE-mounted origin that slows down, hangs and recovers (B4, B6, B9, G3).
 @ExtendWith(NodeLogs.class)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class SickOriginIT {
@@ -32,10 +31,10 @@ class SickOriginIT {
   private static final int OBJECT_BYTES = 600_000;
   private static final long SLOW_MILLIS = 1_500;
 
-  /// An order of magnitude only: a read that waits for the frozen mount takes its deadline, 30 s.
+  /// A loose bound; a read that waited for the hung mount would take the full 30 s timeout.
   private static final long QUICK_MILLIS = 15_000;
 
-  /// Extra reads that two instances of the data path may have saved up.
+  /// Hedging budget that the two object verticles may have accumulated.
   private static final double SAVED = 2 * 8;
 
   @TempDir private static Path data;
@@ -72,7 +71,7 @@ class SickOriginIT {
     return node.rest().get("/api/v1/origins/" + MOUNTED);
   }
 
-  /// Reads all objects so many times; how long each took, ascending.
+  /// Reads all objects `rounds` times and returns the sorted latencies.
   private static long[] read(int rounds) {
     var millis = new ArrayList<Long>();
     for (int round = 0; round < rounds; round++) {
@@ -112,14 +111,14 @@ class SickOriginIT {
 
   @Test
   @Order(1)
-  @DisplayName("G3: with one origin slowed by 1.5 s reads stay quick, with at most 5 % extra reads")
+  @DisplayName("G3: reads stay fast with one origin delayed by 1.5 s, using at most 5 % extra reads")
   void slow() throws Exception {
     var well = read(4);
     double before = counter(metrics(), "shard_reads_total");
     mount.slow(SLOW_MILLIS);
     var slow = read(8);
     mount.slow(0);
-    // All of one answer: counters that are asked for one after the other have grown in between.
+    // Take all counters from one scrape so that they are consistent.
     var text =
         await()
             .atMost(Duration.ofSeconds(60))
@@ -131,30 +130,22 @@ class SickOriginIT {
     double reads = counter(text, "shard_reads_total") - before;
     double hedged = counter(text, "hedged_reads_total");
     System.err.println(
-        told("well", well)
-            + "; "
-            + told("slow", slow)
-            + "; shards read %.0f, hedged %.0f, won %.0f, replaced %.0f"
-                .formatted(
-                    reads,
-                    hedged,
-                    counter(text, "hedges_won_total"),
-                    counter(text, "slow_reads_replaced_total")));
+        told("baseline", well) + "; " + told("slow", slow) + "; shards read %.0f, hedged %.0f, won %.0f, replaced %.0f".formatted(reads, hedged, counter(text, "hedges_won_total"), counter(text, "slow_reads_replaced_total")));
     assertThat(hedged).isPositive().isLessThanOrEqualTo(SAVED + 0.05 * (before + reads));
     assertThat(counter(text, "hedges_won_total")).isPositive();
-    // Most of the objects have a shard there, and none of nearly all reads has waited for it.
+    // Most objects have a shard on the slow origin, yet almost no read may wait for it.
     assertThat(Arrays.stream(slow).filter(millis -> millis >= SLOW_MILLIS).count())
         .isLessThanOrEqualTo(slow.length / 20);
   }
 
   @Test
   @Order(2)
-  @DisplayName("B9: a frozen mount is told as hung, stops nobody else, and comes back on thaw")
+  @DisplayName("B9: a hung mount is flagged, blocks no other origin and recovers")
   void frozen() throws Exception {
     awaitHealth("healthy");
     mount.freeze();
     var frozen = new ArrayList<long[]>(List.of(read(2)));
-    // The probe waits for its 5 s.
+    // The probe times out after 5 s.
     node.rest().post("/api/v1/origins/" + MOUNTED + "/check", "");
     awaitHealth("unhealthy");
     assertThat(mounted().path("flags").toString()).contains("hung");
@@ -170,7 +161,7 @@ class SickOriginIT {
     var health = node.rest().get("/api/v1/origins/" + MOUNTED + "/health");
     assertThat(health.at("/work/stuck_threads").asInt())
         .isLessThanOrEqualTo(health.at("/work/threads").asInt());
-    // Less is what a machine that stands still for a moment does to anybody.
+    // Shorter stalls can be caused by the test machine.
     assertThat(node.tail())
         .doesNotContainPattern("has been blocked for ([5-9][0-9]{3}|[0-9]{5,}) ms");
     mount.thaw();

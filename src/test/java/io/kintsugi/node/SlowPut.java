@@ -5,18 +5,17 @@ import java.io.OutputStream;
 import java.net.HttpURLConnection;
 import java.util.Arrays;
 
-/// A PUT whose body comes in two halves, with something between them.
+/// Sends a PUT body in two halves and runs an action between them.
 final class SlowPut {
   private static final int LIMIT_MILLIS = 60_000;
 
-  /// What happens in the middle of a body.
   interface Event {
     void happen() throws Exception;
   }
 
   private SlowPut() {}
 
-  /// Puts an object; the status that was answered.
+  /// Returns the HTTP status code.
   static int put(String s3Url, String bucket, String key, byte[] body, Event event)
       throws Exception {
     var connection =
@@ -32,7 +31,7 @@ final class SlowPut {
       event.happen();
       send(out, Arrays.copyOfRange(body, half, body.length));
     } catch (IOException e) {
-      // A node that gives up in mid-body answers and hangs up: the answer is read all the same.
+      // The node may respond and close the connection before the body is complete.
       return connection.getResponseCode();
     }
     return connection.getResponseCode();

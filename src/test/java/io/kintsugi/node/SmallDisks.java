@@ -13,9 +13,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/// A few file systems in memory, small enough to be filled. They are mounted in a mount namespace
-/// of their own, which ends with the process that holds it, so nothing stays mounted whatever
-/// becomes of the tests. What is to see them is started [#through] it.
+/// Small tmpfs file systems for disk-full tests. They exist in a private mount namespace that ends
+/// with its holder process, so mounts never leak. Other processes enter it with [#commandPrefix].
 public final class SmallDisks implements AutoCloseable {
   private static final String FILLER = "filler";
   private static final int CHUNK_BYTES = 1 << 20;
@@ -25,7 +24,7 @@ public final class SmallDisks implements AutoCloseable {
       "for disk; do mount -t tmpfs -o size=\"$0\" tmpfs \"$disk\" || exit 1; done;"
           + " echo mounted; exec cat";
 
-  /// Root does without a user namespace; everybody else needs one.
+  /// Users other than root also need a user namespace.
   private static final List<List<String>> WAYS = List.of(List.of("-m"), List.of("-r", "-m"));
 
   private final Path directory;
@@ -38,7 +37,7 @@ public final class SmallDisks implements AutoCloseable {
     this.asAnotherUser = asAnotherUser;
   }
 
-  /// Mounts `disk-1` to `disk-<count>` in a folder.
+  /// Mounts `disk-1` to `disk-<count>` in a directory.
   public static SmallDisks mount(Path directory, int count, long bytesEach) throws IOException {
     var places = new ArrayList<String>();
     for (int disk = 1; disk <= count; disk++) {
@@ -59,12 +58,10 @@ public final class SmallDisks implements AutoCloseable {
       refusals.add(String.join(" ", command.subList(0, 3)) + ": " + said);
     }
     throw new AssertionError(
-        "no small disk can be mounted here, so nothing can be said of full ones; run this as root"
-            + " or allow user namespaces: "
-            + refusals);
+        "Cannot mount tmpfs; run as root or enable user namespaces: " + refusals);
   }
 
-  /// Words to put before a command, so that it runs in a folder and sees the disks.
+  /// Returns the arguments that run a command inside the namespace.
   List<String> through(Path workDirectory) {
     var words = new ArrayList<>(List.of("nsenter", "-t", "" + holder.pid(), "-m"));
     if (asAnotherUser) {
@@ -74,7 +71,7 @@ public final class SmallDisks implements AutoCloseable {
     return words;
   }
 
-  /// Puts another in the place of one, as empty as that was.
+  /// Replaces a disk with a new, empty file system.
   public void swap(int disk) throws IOException, InterruptedException {
     var words = through(directory);
     words.addAll(
@@ -82,11 +79,11 @@ public final class SmallDisks implements AutoCloseable {
     var swapping = new ProcessBuilder(words).redirectErrorStream(true).start();
     var said = new String(swapping.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
     if (swapping.waitFor() != 0) {
-      throw new AssertionError("no other disk can be put there: " + said);
+      throw new AssertionError("Cannot replace the disk: " + said);
     }
   }
 
-  /// Starts a node that has the first so many of them as its origins.
+  /// Starts a node with the first `count` disks as its origins.
   RunningNode startNode(Path data, int count, long reserveBytes) throws IOException {
     var toml = new StringBuilder();
     for (int disk = 1; disk <= count; disk++) {
@@ -98,12 +95,12 @@ public final class SmallDisks implements AutoCloseable {
     return RunningNode.start(data, through(data));
   }
 
-  /// Where the programs that see them find them.
+  /// Returns a disk's path inside the namespace.
   Path place(int disk) {
     return directory.resolve("disk-" + disk);
   }
 
-  /// A path that they see, as this process can reach it.
+  /// Translates a path inside the namespace to one that this process can access.
   Path inside(Path path) {
     return Path.of("/proc/" + holder.pid() + "/root" + path);
   }
@@ -112,7 +109,7 @@ public final class SmallDisks implements AutoCloseable {
     return inside(place(disk));
   }
 
-  /// Takes all the room there is, and gives so much of it back.
+  /// Fills a disk until only `leaveBytes` are free.
   void fill(int disk, long leaveBytes) throws IOException {
     var filler = inside(disk).resolve(FILLER);
     try (var file =
@@ -126,7 +123,6 @@ public final class SmallDisks implements AutoCloseable {
     }
   }
 
-  /// Until there is no room.
   private static void append(FileChannel file, int bytes) throws IOException {
     try {
       while (file.write(ByteBuffer.allocate(bytes)) > 0) {}
@@ -137,12 +133,12 @@ public final class SmallDisks implements AutoCloseable {
     }
   }
 
-  /// Gives all that was taken back.
+  /// Undoes [#fill].
   void free(int disk) throws IOException {
     Files.deleteIfExists(inside(disk).resolve(FILLER));
   }
 
-  /// Bytes of all shards of a disk, finished or not.
+  /// Returns the total size of a disk's shard files, including partial ones.
   long shardBytes(int disk) throws IOException {
     try (var paths = Files.walk(inside(disk).resolve("objects"))) {
       long bytes = 0;
@@ -153,7 +149,6 @@ public final class SmallDisks implements AutoCloseable {
     }
   }
 
-  /// Waits until a disk holds more than that.
   void awaitMoreThan(int disk, long bytes) {
     await("shards on disk-" + disk)
         .atMost(Duration.ofSeconds(60))

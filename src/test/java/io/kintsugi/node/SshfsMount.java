@@ -12,10 +12,10 @@ import java.util.concurrent.DelayQueue;
 import java.util.concurrent.Delayed;
 import java.util.concurrent.TimeUnit;
 
-/// A folder of this machine, mounted by sshfs: a real remote mount, which can be slowed and frozen.
+/// Mounts a local directory through sshfs, as a real remote mount that can be delayed or frozen.
 ///
-/// It lies in a folder of its own, which nobody else lists: whoever looked at it while it is frozen
-/// would be frozen too.
+/// The mount point is in a private temporary directory, because any process that accesses a frozen
+/// mount hangs.
 public final class SshfsMount implements AutoCloseable {
   private static final String SERVER = "/usr/lib/openssh/sftp-server";
   private static final int PIECE_BYTES = 64 * 1024;
@@ -29,7 +29,7 @@ public final class SshfsMount implements AutoCloseable {
   private final DelayQueue<Piece> responses = new DelayQueue<>();
   private volatile long delayMillis;
 
-  /// Bytes of the server that are due some time later; none at its end.
+  /// Server output to deliver later. An empty chunk marks the end of the stream.
   private static final class Piece implements Delayed {
     private final byte[] bytes;
     private final long dueNanos;
@@ -79,7 +79,7 @@ public final class SshfsMount implements AutoCloseable {
     return ProcessBuilder.Redirect.to(directory.resolve(name + ".log").toFile());
   }
 
-  /// Mounts an empty folder.
+  /// Mounts an empty directory.
   public static SshfsMount mount() throws IOException, InterruptedException {
     return new SshfsMount(Files.createTempDirectory("kintsugi-sshfs"));
   }
@@ -88,12 +88,12 @@ public final class SshfsMount implements AutoCloseable {
     return path;
   }
 
-  /// From now on each answer comes so much later.
+  /// Delays every subsequent response.
   public void slow(long millis) {
     delayMillis = millis;
   }
 
-  /// Whoever asks anything of it waits until it thaws.
+  /// Blocks all operations on the mount until [#thaw].
   public void freeze() throws IOException, InterruptedException {
     signal("STOP");
   }
@@ -106,7 +106,7 @@ public final class SshfsMount implements AutoCloseable {
     new ProcessBuilder("kill", "-" + name, Long.toString(client.pid())).start().waitFor();
   }
 
-  /// The kernel's list of mounts is read, never the mount.
+  /// Reads the mount table, because accessing the mount could hang.
   private boolean isMounted() throws IOException {
     return Files.readString(Path.of("/proc/self/mountinfo")).contains(" " + path + " ");
   }
@@ -141,7 +141,7 @@ public final class SshfsMount implements AutoCloseable {
     long last = 0;
     try (var from = server.getInputStream()) {
       for (int read = from.read(bytes); read >= 0; read = from.read(bytes)) {
-        // In order, also when it has just become quicker.
+        // Preserve the order when the delay is reduced.
         last = Math.max(last + 1, System.nanoTime() + delayMillis * 1_000_000);
         responses.add(new Piece(Arrays.copyOf(bytes, read), last));
       }

@@ -12,6 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
+/// Tests SIGTERM while startup is blocked on a database lock.
 class StopWhileStartingIT {
 
   @Test

@@ -15,7 +15,7 @@ import software.amazon.awssdk.services.s3.model.GetObjectResponse;
 import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
 import software.amazon.awssdk.services.s3.presigner.S3Presigner;
 
-/// The S3 edge of a running node, by the AWS SDK, which never tries twice here.
+/// AWS SDK client for end-to-end tests, with retries disabled.
 final class Store implements AutoCloseable {
   static final String ACCESS_KEY = "kintsugi";
   static final String SECRET_KEY = "kintsugi-secret";
@@ -31,7 +31,7 @@ final class Store implements AutoCloseable {
             .region(Region.US_EAST_1)
             .credentialsProvider(KEYS)
             .forcePathStyle(true)
-            // The JDK drops the body of an answer that comes instead of the invitation to send.
+            // The JDK discards the body of an error that is sent instead of 100 Continue.
             .serviceConfiguration(c -> c.expectContinueEnabled(false))
             .httpClientBuilder(UrlConnectionHttpClient.builder())
             .overrideConfiguration(o -> o.retryStrategy(DefaultRetryStrategy.doNotRetry()))
@@ -68,7 +68,7 @@ final class Store implements AutoCloseable {
     return whole.asByteArray();
   }
 
-  /// Null if there is none.
+  /// Returns null if the key does not exist.
   byte @Nullable [] find(String bucket, String key) {
     try {
       return get(bucket, key);
@@ -77,7 +77,6 @@ final class Store implements AutoCloseable {
     }
   }
 
-  /// Bytes that a seed stands for.
   static byte[] bytes(long seed, int count) {
     var bytes = new byte[count];
     new Random(seed).nextBytes(bytes);

@@ -17,13 +17,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/// Files on origins that nothing accounts for. Each must be the marker, a file of the journal, be
-/// named by a row of a live or dead segment or of a remnant, or belong to a write session that has
-/// come to its end, or lie below its low water: then it is what a collection calls an orphan, and
-/// may take away after its grace. What lies in quarantine must be condemned, and in no row. A
-/// session has come to its end if it is closed, or if the process that opened it is dead: nobody
-/// renews it, and its lease runs out within a minute. A file that no row names and whose session
-/// goes on is a stray: nothing points to it, and nobody may ever remove it.
+/// Finds leaked files on origins: files that nothing references and that GC would never delete.
+///
+/// A file is accounted for if it is one of the following:
+/// - the origin marker or a journal file
+/// - referenced by a location or garbage row
+/// - an orphan: its write session is closed, expired or from a dead process, or its id is below the
+///   session's low-water mark
+/// - quarantined, marked for deletion and unreferenced
 final class Strays {
   private static final String SHARDS =
       "SELECT origin_id || ' ' || replace(write_id::text, '-', '') || '.'"
@@ -72,18 +73,16 @@ final class Strays {
     }
   }
 
-  /// What was found.
-  ///
-  /// @param orphans how many files are a collection's to remove
+  /// @param orphans number of unreferenced files that GC can delete
   record Found(List<String> strays, int orphans) {}
 
-  /// Looks for them, on a node that writes nothing now.
+  /// Audits a node that is not writing.
   ///
-  /// @param died when its process before this one had ended
-  /// @param rebuilt the catalog once was, so it need not know the sessions of earlier lives: under
-  ///   one that it does not know nothing can be committed
+  /// @param crashedAt when the previous node process exited
+  /// @param rebuilt whether the catalog was rebuilt. It may then lack old sessions, which can no
+  ///     longer commit
   static Found find(Path data, Instant died, boolean rebuilt) throws IOException, SQLException {
-    // The files first: a row that comes later names a file that was not looked for.
+    // List the files before reading rows, so that a concurrent write is not reported as a leak.
     List<Path> files;
     try (var paths = Files.walk(data.resolve("origins"))) {
       files = paths.filter(Files::isRegularFile).toList();
@@ -121,7 +120,7 @@ final class Strays {
         && JournalFileName.parse(file.getFileName().toString()).isPresent();
   }
 
-  /// A catalog that was rebuilt learns of it from the next pass.
+  /// A rebuilt catalog only learns of quarantined files in the next GC pass.
   private boolean isCondemned(String origin, String fileName) {
     var shard = StoragePaths.parseFileName(fileName).map(StoragePaths.ShardName::path);
     var path = shard.isPresent() ? shard : PackName.parseFileName(fileName).map(PackName::path);

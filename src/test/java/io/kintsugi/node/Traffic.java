@@ -13,8 +13,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.awaitility.Awaitility;
 
-/// Clients that write and read while something happens to a node, and what they saw of it. A key
-/// always has the same bytes, so that whoever reads knows what must come, whenever that is.
+/// Background readers and writers that record errors and latencies while a test injects faults.
+/// Content is derived from the key, so any read can be verified.
 final class Traffic implements AutoCloseable {
   private static final Duration LIMIT = Duration.ofMinutes(5);
 
@@ -29,7 +29,7 @@ final class Traffic implements AutoCloseable {
   private final List<Thread> threads = new ArrayList<>();
   private final AtomicBoolean over = new AtomicBoolean();
 
-  /// @param keysEach so many keys each writer writes, over and over
+  /// @param keysPerWriter number of keys that each writer cycles through
   Traffic(RunningNode node, String bucket, int keysEach, int... sizes) {
     this.node = node;
     this.bucket = bucket;
@@ -41,7 +41,7 @@ final class Traffic implements AutoCloseable {
     return Store.bytes(key.hashCode(), size);
   }
 
-  /// What is there before anything happens.
+  /// Writes the initial objects.
   void prepare(Store store, int count) {
     for (int i = 0; i < count; i++) {
       write(store, "before/" + i, sizes[i % sizes.length]);
@@ -93,7 +93,7 @@ final class Traffic implements AutoCloseable {
         "GET " + key,
         () -> {
           if (!Arrays.equals(store.get(bucket, key), bytes(key, written.getOrDefault(key, 0)))) {
-            failures.add("GET " + key + ": other bytes");
+            failures.add("Unexpected content for GET " + key);
           }
         });
   }
@@ -108,17 +108,17 @@ final class Traffic implements AutoCloseable {
     times.add((System.nanoTime() - began) / 1_000_000);
   }
 
-  /// Waits until clients have done so much more.
+  /// Waits for this many more operations.
   void await(int reads, int writes) {
     int readsThen = readMillis.size() + reads;
     int writesThen = writeMillis.size() + writes;
-    Awaitility.await("clients go on")
+    Awaitility.await("client progress")
         .atMost(LIMIT)
         .pollInterval(Duration.ofMillis(20))
         .until(() -> readMillis.size() >= readsThen && writeMillis.size() >= writesThen);
   }
 
-  /// What clients saw since the last time this was asked; none of it may be a failure.
+  /// Asserts that no request failed, then prints and resets the latency statistics.
   String seen(String drill) {
     var told =
         "%s: %s; %s; failed: %d"
@@ -144,7 +144,7 @@ final class Traffic implements AutoCloseable {
                 millis.getLast());
   }
 
-  /// Ends all clients, and reads everything once more.
+  /// Stops the clients and reads back every object.
   void end(Store store) {
     close();
     for (var key : written.keySet()) {

@@ -20,8 +20,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/// B2, B10: bytes that rot in a federated bucket are found by reading, never served from then on,
-/// and mended from another copy; and copies are kept equal. On a running node, with real files.
+/// Tests that corrupt files in a federated bucket are detected, withheld and repaired from another
+/// replica, and that mirroring keeps replicas identical (B2, B10).
 @ExtendWith(NodeLogs.class)
 class TreeMendIT {
   private static final String BUCKET = "archive";
@@ -38,7 +38,7 @@ class TreeMendIT {
     Files.setLastModifiedTime(file, FileTime.from(EARLY));
   }
 
-  /// Other bytes under the same size and time.
+  /// Flips a bit without changing size or modification time.
   private static void rot(Path file) throws Exception {
     var time = Files.getLastModifiedTime(file);
     try (var open = new RandomAccessFile(file.toFile(), "rw")) {
@@ -50,7 +50,7 @@ class TreeMendIT {
     Files.setLastModifiedTime(file, time);
   }
 
-  /// Where files may be written rot is mended without being asked for.
+  /// A writable tree defaults to mirror mode `heal`.
   private static void put(RunningNode node, String mirror) throws Exception {
     var request = mirror.equals("heal") ? "writes\": true" : "mirror\": \"" + mirror + '"';
     var tree =
@@ -75,13 +75,13 @@ class TreeMendIT {
     return await(what).atMost(LIMIT).until(() -> care(node), is);
   }
 
-  /// Reads all files, and waits for the end of it.
+  /// Runs a verification pass to completion.
   private static JsonNode verify(RunningNode node) throws Exception {
     var began = node.rest().post(TREE + "/verify", "{}");
     var started = began.path("verification").path("started_at").asText();
     return awaitCare(
         node,
-        "all files are read",
+        "verification finished",
         care ->
             care.path("verification").path("started_at").asText().equals(started)
                 && care.path("verification").path("status").asText().equals("completed"));
@@ -97,7 +97,7 @@ class TreeMendIT {
   }
 
   @Test
-  @DisplayName("B2, B10: rot is found, not served, mended from another copy; copies are kept equal")
+  @DisplayName("B2, B10: corrupt replicas are detected and repaired, and changes are mirrored")
   void rotIsFoundAndMendedAndCopiesAreKeptEqual() throws Exception {
     var one = temp.resolve("one");
     var two = temp.resolve("two");
@@ -128,7 +128,7 @@ class TreeMendIT {
       throws Exception {
     rot(one.resolve("films/a.mkv"));
     verify(node);
-    var told = awaitCare(node, "it is told", care -> care.path("rotten").size() == 1);
+    var told = awaitCare(node, "corruption reported", care -> care.path("rotten").size() == 1);
     assertThat(told.path("rotten").get(0).path("origin").asText()).isEqualTo("one");
     assertThat(trees(node)).contains("1 rotten", "one:films/a.mkv");
     assertThat(store.get(BUCKET, "films/a.mkv")).isEqualTo(film);
@@ -139,7 +139,7 @@ class TreeMendIT {
     var rotten = Files.readAllBytes(one.resolve("films/a.mkv"));
     put(node, "heal");
     verify(node);
-    awaitCare(node, "it is mended", care -> care.path("rotten").isEmpty());
+    awaitCare(node, "replica repaired", care -> care.path("rotten").isEmpty());
     assertThat(Files.readAllBytes(one.resolve("films/a.mkv"))).isEqualTo(film);
     assertThat(trees(node)).isEmpty();
     assertThat(store.get(BUCKET, "films/a.mkv")).isEqualTo(film);
@@ -159,14 +159,14 @@ class TreeMendIT {
     var told =
         awaitCare(
             node,
-            "it is told to be unmendable",
+            "replica reported as unrepairable",
             care -> care.path("rotten").path(0).path("status").asText().equals("unmendable"));
     assertThat(told.path("rotten").get(0).path("path").asText()).isEqualTo("single.txt");
     assertThat(trees(node)).contains("unmendable");
     assertThatThrownBy(() -> store.get(BUCKET, "single.txt")).isInstanceOf(S3Exception.class);
     Files.delete(one.resolve("single.txt"));
     verify(node);
-    awaitCare(node, "it is gone", care -> care.path("rotten").isEmpty());
+    awaitCare(node, "report cleared", care -> care.path("rotten").isEmpty());
   }
 
   private static void copiesAreKeptEqual(RunningNode node, Path one, Path two) throws Exception {
@@ -181,7 +181,7 @@ class TreeMendIT {
     var told =
         awaitCare(
             node,
-            "all are equal",
+            "mirroring finished",
             care ->
                 care.path("mirroring").path("status").asText().equals("completed")
                     && care.path("mirroring").path("copies_made").asLong() == 2);

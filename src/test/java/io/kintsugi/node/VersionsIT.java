@@ -19,7 +19,7 @@ import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/// F6: old versions are kept, found, and looked after like everything else.
+/// Tests that noncurrent object versions are retained, listed, scanned and healed (F6).
 @ExtendWith(NodeLogs.class)
 class VersionsIT {
   private static final ObjectMapper JSON = new ObjectMapper();
@@ -98,10 +98,10 @@ class VersionsIT {
         return standing;
       }
     }
-    throw new AssertionError("no standing of " + bucket);
+    throw new AssertionError("No durability entry for " + bucket);
   }
 
-  /// The shards that the catalog counts on; a version's only segment bears its id.
+  /// Returns a version's shard files. Its only segment has the version's id.
   private static List<Path> shards(String version) throws Exception {
     return new Disk(data)
         .shards("old-ones", "k").stream()
@@ -109,7 +109,7 @@ class VersionsIT {
             .toList();
   }
 
-  /// One is lost, and of another the bytes are not what they were.
+  /// Deletes one shard and corrupts another.
   private static void breakTwoShards(String version) throws Exception {
     var shards = shards(version);
     assertThat(shards).hasSize(8);

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// A watched origin of a running node, and somebody who removes a shard behind its back (B8).
+/// Tests external deletion of shards from a watched origin (B8).
 @ExtendWith(NodeLogs.class)
 class WatchedOriginIT {
   private static final Duration LIMIT = Duration.ofMinutes(1);
@@ -20,7 +20,7 @@ class WatchedOriginIT {
 
   @TempDir private static Path data;
 
-  /// Those that the catalog counts on: what a write gave up lies there too, and is nobody's.
+  /// Excludes files of abandoned writes.
   private static List<Path> shards() throws Exception {
     var watched = data.resolve("origins/disk-1");
     return new Disk(data)
@@ -31,7 +31,7 @@ class WatchedOriginIT {
   }
 
   @Test
-  @DisplayName("B8: a shard that somebody removes is mended without a scan or a read")
+  @DisplayName("B8: an externally deleted shard is healed without a scan or read")
   void whatOthersRemoveIsMended() throws Exception {
     try (var node = RunningNode.start(data);
         var store = new Store(node.s3Url())) {
@@ -46,7 +46,7 @@ class WatchedOriginIT {
       for (var shard : before) {
         Files.delete(shard);
       }
-      await("all of them are written anew")
+      await("all shards rebuilt")
           .atMost(LIMIT)
           .until(() -> shards().size() >= before.size());
       assertThat(node.rest().get("/admin/scan").path("scans")).isEmpty();

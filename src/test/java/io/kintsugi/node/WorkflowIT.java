@@ -20,8 +20,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/// A12: the seed's complete workflow of monitoring and repair, line by line as it stands there, in
-/// a terminal, against a development node on the ports it names.
+/// Runs the monitoring and repair workflow of requirement A12 verbatim, in a terminal, against a
+/// node on the default ports.
 @ExtendWith(NodeLogs.class)
 class WorkflowIT {
   private static final ObjectMapper JSON = new ObjectMapper();
@@ -43,7 +43,7 @@ class WorkflowIT {
 
   @TempDir private Path work;
 
-  /// What one command printed.
+  /// One command of the script and its output.
   private record Step(String scanId, String healId, String command, String output) {}
 
   @BeforeAll
@@ -54,7 +54,7 @@ class WorkflowIT {
         probe.bind(new java.net.InetSocketAddress(InetAddress.getLoopbackAddress(), port));
       } catch (IOException e) {
         throw new AssertionError(
-            "port " + port + " is taken; the workflow names it, so this test needs it", e);
+            "The workflow needs a port that is in use: " + port, e);
       }
     }
     node =
@@ -134,7 +134,7 @@ class WorkflowIT {
     return file;
   }
 
-  /// All that a command printed; the last one of a script announces itself twice.
+  /// Joins all matches, because the script's last command is traced twice.
   private static String step(List<Step> steps, String command) {
     var printed =
         steps.stream()
@@ -145,16 +145,16 @@ class WorkflowIT {
     return printed;
   }
 
-  /// The JSON object in what a command printed, with curl's meter around it.
+  /// Extracts the JSON object from output that also contains curl's progress meter.
   private static JsonNode json(String printed) throws IOException {
-    // jq colours what it prints on a terminal.
+    // jq colors its output on a terminal.
     var plain = ESCAPE.matcher(printed).replaceAll("");
     int begin = plain.indexOf('{');
     assertThat(begin).as(plain).isNotNegative();
     return JSON.readTree(plain.substring(begin, plain.lastIndexOf('}') + 1));
   }
 
-  /// What a full-screen program showed, without its cursor's movements.
+  /// Strips terminal escape sequences.
   private static String screen(String printed) {
     return ESCAPE.matcher(printed).replaceAll("");
   }
@@ -264,7 +264,7 @@ class WorkflowIT {
     }
   }
 
-  /// The answers that the workflow's pipes swallow but for one field.
+  /// Checks the complete responses, of which the script extracts only one field.
   @org.junit.jupiter.api.Test
   void theAnswersBehindThePipesAreTheSeedsToo() throws Exception {
     breakOneDataShard();

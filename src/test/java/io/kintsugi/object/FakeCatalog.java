@@ -41,18 +41,18 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
-/// A catalog in memory that can be told to misbehave.
+/// An in-memory catalog with fault injection for commits.
 final class FakeCatalog {
   static final String BUCKET = "photos";
   static final String UPLOAD = "0123456789abcdef0123456789abcdef";
 
-  /// What happens to the next commits, one each; then all goes well.
+  /// Each queued fault applies to one commit.
   enum Mishap {
-    /// The commit is done, and its answer is lost.
+    /// The commit succeeds, but its response is lost.
     ANSWER_LOST,
     REFUSED,
     SESSION_CLOSED,
-    /// Nobody answers and nothing is done.
+    /// The commit is not applied and never responds.
     SILENT
   }
 
@@ -70,7 +70,7 @@ final class FakeCatalog {
   volatile ErasureLayout layout = new ErasureLayout(3, 2);
   volatile String strategy = "RoundRobin";
 
-  /// Called before an object is found again: a heal that moves rows between two looks.
+  /// Runs before repeated lookups, to simulate a heal that moves shards during a read.
   volatile @Nullable Runnable beforeSecondFind;
 
   private final Map<String, ObjectEntry> current = new ConcurrentHashMap<>();
@@ -155,7 +155,6 @@ final class FakeCatalog {
         : Future.succeededFuture(only(entry, find.wanted()));
   }
 
-  /// Without the segments that hold nothing of what is wanted.
   private static ObjectEntry only(ObjectEntry entry, @Nullable Wanted wanted) {
     if (wanted == null || wanted.first() == null) {
       return entry;

@@ -39,7 +39,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
-/// An origin that keeps its shards in memory and can be told to misbehave.
+/// An in-memory origin with fault injection.
 final class FakeOrigin {
   private static final int PIECE_BYTES = 100_000;
 
@@ -47,22 +47,22 @@ final class FakeOrigin {
     NONE,
     WRITE_REFUSED,
     FULL,
-    /// Takes the question and nothing else.
+    /// Never accepts the body.
     WRITE_HANGS,
-    /// Takes one buffer and then no more.
+    /// Accepts only the first buffer.
     WRITE_STALLS,
-    /// Takes every byte and never says that it flushed them.
+    /// Accepts all data but never confirms the flush.
     FLUSH_HANGS,
-    /// Breaks off in mid-stream.
+    /// Fails in mid-stream.
     WRITE_BREAKS,
     GONE,
     UNREACHABLE,
-    /// Gives something only to who has no other source.
+    /// Serves only last-resort reads.
     SPARED,
     READ_HANGS,
-    /// Sends a little, and then nothing.
+    /// Stalls after the first chunk.
     READ_STALLS,
-    /// Sends a little, and then fails.
+    /// Fails after the first chunk.
     READ_BREAKS
   }
 
@@ -70,35 +70,31 @@ final class FakeOrigin {
   final String incarnation;
   final Map<String, Buffer> files = new ConcurrentHashMap<>();
 
-  /// Where those of the files lie that share one.
+  /// The pack locations of packed shards, by name.
   final Map<String, PackLocation> records = new ConcurrentHashMap<>();
 
-  /// How many records each question brought.
   final List<Integer> requests = new CopyOnWriteArrayList<>();
 
   final AtomicInteger reads = new AtomicInteger();
 
-  /// Reads that have not ended.
   final AtomicInteger open = new AtomicInteger();
 
   final AtomicLong sentBytes = new AtomicLong();
   volatile Fault fault = Fault.NONE;
   volatile boolean placed = true;
 
-  /// Whether small shards share files here.
+  /// Whether this origin supports packs.
   volatile boolean packs = true;
 
   volatile long flushMillis = 1;
 
-  /// A pause after each piece that is read.
   volatile long pieceMillis;
 
-  /// Fails the next record, alone among its company.
+  /// Fails the next record without affecting the rest of its batch.
   volatile boolean failsNextRecord;
 
   volatile String health = "healthy";
 
-  /// Whatever is looked at is damaged.
   volatile boolean readsBackWrong;
 
   private final RuntimeEnvironment env;
@@ -201,11 +197,11 @@ final class FakeOrigin {
     };
   }
 
-  /// Keeps a record as the file that it could have been.
+  /// Stores a pack record in the standalone file format.
   private RecordWritten keep(ShardRecord record) {
     if (failsNextRecord) {
       failsNextRecord = false;
-      return new RecordWritten(null, "UNAVAILABLE", "this one not");
+      return new RecordWritten(null, "UNAVAILABLE", "injected record failure");
     }
     var bytes = Buffer.buffer(record.bytes().sizeBytes());
     var view = record.bytes().view();
@@ -257,7 +253,7 @@ final class FakeOrigin {
   private Future<ShardOpened> read(ReadShard read) {
     reads.incrementAndGet();
     if (fault == Fault.UNREACHABLE || (fault == Fault.SPARED && !read.lastResort())) {
-      return Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, id + " is away"));
+      return Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, id + " is down"));
     }
     if (fault == Fault.READ_HANGS) {
       return Promise.<ShardOpened>promise().future();

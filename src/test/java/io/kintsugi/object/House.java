@@ -51,7 +51,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/// Everything around the object verticle, played over the bus: catalog, origins, and a client.
+/// Provides a fake catalog, fake origins and a client for tests of the object verticle.
 public final class House extends VerticleBase {
   static final ClusterKey KEY = ClusterKey.parse("5a".repeat(32));
   private static final long TIMEOUT_SECONDS = 60;
@@ -59,10 +59,9 @@ public final class House extends VerticleBase {
   final FakeCatalog catalog = new FakeCatalog();
   final List<FakeOrigin> origins = new ArrayList<>();
 
-  /// Every question where something may go.
   final List<Place> asked = new CopyOnWriteArrayList<>();
 
-  /// So many copies must be flushed where each origin gets one.
+  /// The write quorum of the Replicated strategy.
   volatile int acknowledged = 1;
 
   private final int originCount;
@@ -73,16 +72,13 @@ public final class House extends VerticleBase {
     this.originCount = originCount;
   }
 
-  /// How a client leaves its body.
   private enum Ending {
     END,
     ABORT,
     NONE
   }
 
-  /// What a client got.
-  ///
-  /// @param broken why the stream ended, if not well
+  /// The result of a GET. `streamFailure` is null if the stream ended normally.
   public record Got(Reading head, Buffer bytes, @Nullable KintsugiException broken) {}
 
   @Override
@@ -124,7 +120,7 @@ public final class House extends VerticleBase {
     return Objects.requireNonNull(env);
   }
 
-  /// Does something on the client's context and waits for what comes of it.
+  /// Runs the action on the client's context and waits for its result.
   <T> T on(Supplier<Future<T>> doing) {
     Promise<T> promise = Promise.promise();
     Objects.requireNonNull(ground).runOnContext(_ -> doing.get().onComplete(promise));
@@ -148,7 +144,7 @@ public final class House extends VerticleBase {
         doing
             .get()
             .map(response ->
-                KintsugiException.of(FailureCode.INTERNAL_ERROR, "went well: " + response))
+                KintsugiException.of(FailureCode.INTERNAL_ERROR, "Expected a failure but got " + response))
             .otherwise(KintsugiException::from));
   }
 
@@ -173,12 +169,10 @@ public final class House extends VerticleBase {
         Ending.END);
   }
 
-  /// Sends a body and breaks off instead of ending it.
   Future<Stored> aborting(String key, Buffer body, long sizeBytes) {
     return bare(key, body, sizeBytes, Ending.ABORT);
   }
 
-  /// Sends a body and never ends it.
   Future<Stored> stuck(String key, Buffer body, long sizeBytes) {
     return bare(key, body, sizeBytes, Ending.NONE);
   }
@@ -208,7 +202,7 @@ public final class House extends VerticleBase {
         Ending.END);
   }
 
-  /// Sends a whole body, and waits for its answer only until something holds.
+  /// Sends a complete body and abandons the request when the condition is met.
   Future<Stored> forsaking(String key, Buffer body, BooleanSupplier waited) {
     var sink = env().streams().offer();
     var request =
@@ -327,15 +321,13 @@ public final class House extends VerticleBase {
     return env().bus().request(ObjectContract.COPY_PART, request);
   }
 
-  /// Reads the first bytes of an object and cancels.
-  ///
-  /// @return how many bytes came
+  /// Returns the size of the first buffer.
   Future<Integer> stoppingAfterFirst(String key) {
     return first(
         key, source -> source.cancel(KintsugiException.of(FailureCode.CANCELLED, "enough")));
   }
 
-  /// Reads the first bytes of an object, takes no more for a while, and cancels.
+  /// Pauses after the first buffer and cancels the read later.
   Future<Integer> pausingAfterFirst(String key) {
     return first(
             key,
@@ -366,7 +358,6 @@ public final class House extends VerticleBase {
     return promise.future();
   }
 
-  /// Waits until something holds, as the fakes tell it.
   void awaitUntil(BooleanSupplier condition) {
     on(() -> until(condition, 1500));
   }
@@ -376,7 +367,7 @@ public final class House extends VerticleBase {
       return Future.succeededFuture();
     }
     return tries == 0
-        ? Future.failedFuture(KintsugiException.of(FailureCode.TIMEOUT, "waited in vain"))
+        ? Future.failedFuture(KintsugiException.of(FailureCode.TIMEOUT, "Timed out waiting for the condition"))
         : later(10).compose(_ -> until(condition, tries - 1));
   }
 
@@ -384,7 +375,6 @@ public final class House extends VerticleBase {
     return origins.stream().filter(origin -> origin.id.equals(id)).findFirst().orElseThrow();
   }
 
-  /// The file of one shard, where the catalog says it lies.
   Buffer file(Segment segment, ShardLocation at) {
     return Objects.requireNonNull(origin(at.originId()).files.get(name(segment, at)));
   }
@@ -394,7 +384,6 @@ public final class House extends VerticleBase {
         WriteId.parse(segment.writeId()), at.index(), WriteId.parse(at.attemptId()));
   }
 
-  /// Turns one bit of a shard over.
   void flip(Segment segment, int index, int offset) {
     var file = file(segment, segment.locations().get(index));
     file.setByte(offset, (byte) (file.getByte(offset) ^ 1));

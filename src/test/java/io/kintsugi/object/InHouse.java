@@ -23,9 +23,9 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
 
-/// A test of the object verticle, deployed alone with its neighbours played over the bus.
+/// The base class for tests that deploy the object verticle against fakes.
 public abstract class InHouse {
-  /// What hangs is given up soon, but not so soon that a pause of the machine looks like it.
+  /// Short timeouts that still tolerate scheduling pauses on a busy machine.
   static final DataPathConfig SETTINGS =
       new DataPathConfig(4L << 30, 1_500, 3_000, 1_000, 200, 131_072, 2_000);
 
@@ -78,7 +78,7 @@ public abstract class InHouse {
     await(vertx.close());
   }
 
-  /// A report is on its way for a moment after the read.
+  /// Waits briefly, because damage is reported asynchronously.
   void assertNoDamage() {
     house.on(() -> house.later(150));
     assertThat(house.catalog.reports).isEmpty();

@@ -20,9 +20,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// Reading beside what is late, and again what has no other source (B5, B6, G3).
+/// Tests hedged reads, failover and retries (B5, B6, G3).
 class ObjectHedgesTest extends InHouse {
-  /// Enough for each origin to be known.
   private static final int READS = 12;
 
   private final Map<String, Long> counts = new ConcurrentHashMap<>();
@@ -57,7 +56,7 @@ class ObjectHedgesTest extends InHouse {
   }
 
   @Test
-  @DisplayName("G3: a shard that is late is read elsewhere as well, and the loser is cancelled")
+  @DisplayName("G3: a late shard read is hedged and the slower read is cancelled")
   void late() {
     read(READS);
     var slow = originOf(1);
@@ -68,7 +67,7 @@ class ObjectHedgesTest extends InHouse {
   }
 
   @Test
-  @DisplayName("G3: an origin that is late half of the time is not waited for any more")
+  @DisplayName("G3: an origin that is late half of the time is avoided")
   void dawdler() {
     read(READS);
     var slow = originOf(2);
@@ -89,7 +88,7 @@ class ObjectHedgesTest extends InHouse {
   }
 
   @Test
-  @DisplayName("B6: a read that has no other source is tried again after 100, 500, 2000 ms")
+  @DisplayName("B6: a read without alternatives is retried after 100, 500 and 2000 ms")
   void triedAgain() {
     var away = List.of(originOf(0), originOf(1), originOf(2));
     away.forEach(origin -> origin.fault = Fault.UNREACHABLE);
@@ -109,14 +108,14 @@ class ObjectHedgesTest extends InHouse {
   }
 
   @Test
-  @DisplayName("B6: where all origins are spared for being slow, they are read from all the same")
+  @DisplayName("B6: origins with open circuit breakers are read as a last resort")
   void lastResort() {
     house.origins.forEach(origin -> origin.fault = Fault.SPARED);
     read(1);
   }
 
   @Test
-  @DisplayName("B6: when all fail, NO_ORIGIN_AVAILABLE is told with the reason of each origin")
+  @DisplayName("B6: NO_ORIGIN_AVAILABLE includes the error of each origin")
   void noneAvailable() {
     var away = List.of(originOf(0), originOf(1), originOf(2));
     away.forEach(origin -> origin.fault = Fault.UNREACHABLE);
@@ -125,16 +124,16 @@ class ObjectHedgesTest extends InHouse {
     assertThat(failure.detail("what")).isEqualTo("NO_ORIGIN_AVAILABLE");
     assertThat(away)
         .allSatisfy(
-            origin -> assertThat(failure.detail(origin.id)).isEqualTo(origin.id + " is away"));
+            origin -> assertThat(failure.detail(origin.id)).isEqualTo(origin.id + " is down"));
     assertThat(failure.text())
-        .as("what an S3 client and the log are told")
-        .contains(away.stream().map(origin -> origin.id + " is away").toList());
-    // One try and three retries, of each of the two stripes, which share what they can.
+        .as("message for S3 clients and the log")
+        .contains(away.stream().map(origin -> origin.id + " is down").toList());
+    // One attempt and three retries for each of two stripes, which may share streams.
     assertThat(away).allSatisfy(origin -> assertThat(origin.reads.get()).isBetween(4, 8));
   }
 
   @Test
-  @DisplayName("B7: a copy is given out at once where the origins are known to be ill")
+  @DisplayName("B7: the cache is read first when the origins are unhealthy")
   void copied() {
     var made = Instant.parse("2026-01-02T03:04:05Z");
     house.on(() -> {
@@ -166,7 +165,7 @@ class ObjectHedgesTest extends InHouse {
   }
 
   @Test
-  @DisplayName("B6: what does not exist is not tried again")
+  @DisplayName("B6: missing shards are not retried")
   void missing() {
     List.of(originOf(0), originOf(1), originOf(2)).forEach(origin -> origin.fault = Fault.GONE);
     int before = originOf(0).reads.get();

@@ -18,9 +18,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Reading while shards are gone, damaged, silent or slow (A5, A6, F2; T9, T14, T16).
+/// Tests reads with missing, corrupt, unreachable and slow shards (A5, A6, F2; T9, T14, T16).
 class ObjectReadFaultsTest extends InHouse {
-  /// A6: whatever m faults of whatever kind, every byte comes back, and damage is reported.
+  /// A6: any m faults leave the object readable.
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12})
   void anyTwoFaultsLeaveEveryByte(long seed) {
@@ -41,7 +41,7 @@ class ObjectReadFaultsTest extends InHouse {
     assertWhole("k", body);
   }
 
-  /// @return whether it is damage, and not only silence
+  /// Returns true if the fault damages the shard instead of making it unreachable.
   private boolean harm(Segment segment, ShardLocation at, int kind) {
     var origin = house.origin(at.originId());
     switch (kind) {
@@ -67,8 +67,8 @@ class ObjectReadFaultsTest extends InHouse {
     assertNoDamage();
   }
 
-  /// One block in a hundred is read from the other copy, so that what is known of it stays fresh.
-  /// The disks are slower than the reader: it waits for several blocks of a copy at once.
+  /// One block in a hundred is read from the second replica. The origins are slower than the
+  /// reader, so several blocks of one replica are pending at once.
   @Test
   void copiesTakeTurnsAndNoByteIsMissed() {
     house.catalog.layout = new ErasureLayout(1, 1);
@@ -90,7 +90,7 @@ class ObjectReadFaultsTest extends InHouse {
     var missing = segment.locations().get(2);
     house.origin(missing.originId()).files.clear();
     assertWhole("k", body);
-    // What a read that lasts has met is reported before its end.
+    // A long read reports damage before it ends.
     house.awaitUntil(() -> house.catalog.damages.size() > 1 && !house.catalog.hints.isEmpty());
     assertThat(house.catalog.damages)
         .extracting(Damage::shardIndex, Damage::evidence, Damage::attemptId)
@@ -101,7 +101,7 @@ class ObjectReadFaultsTest extends InHouse {
     assertThat(house.catalog.hints.getFirst().cause()).isEqualTo("read");
   }
 
-  /// Each stripe survives two bad blocks, whichever shards they are of.
+  /// Each stripe tolerates two corrupt blocks in any shards.
   @Test
   void everyShardMayHaveABadBlockInAnotherStripe() {
     var body = House.random(4, 3 * STRIPE);

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// What the data path itself makes of a bucket's strategy (C1, C3).
+/// Tests how the data path applies placement strategies (C1, C3).
 class ObjectStrategiesTest extends InHouse {
   private static final int SMALL = 5_000;
   private static final int LARGE = 900_000;
@@ -32,7 +32,7 @@ class ObjectStrategiesTest extends InHouse {
 
   @ParameterizedTest
   @ValueSource(ints = {0, SMALL, LARGE})
-  @DisplayName("C1: Replicated puts a whole copy on every origin, whatever the layout")
+  @DisplayName("C1: Replicated stores a replica on every origin regardless of the layout")
   void everyOriginGetsACopy(int size) {
     house.catalog.strategy = "Replicated";
     var locations = put("k", size);
@@ -45,7 +45,7 @@ class ObjectStrategiesTest extends InHouse {
 
   @ParameterizedTest
   @ValueSource(ints = {SMALL, LARGE})
-  @DisplayName("C3: a write is acknowledged at replication_factor copies, and the rest are owed")
+  @DisplayName("C3: a write is acknowledged at replication_factor replicas")
   void asManyAsWishedSuffice(int size) {
     house.catalog.strategy = "Replicated";
     house.acknowledged = 3;
@@ -54,13 +54,13 @@ class ObjectStrategiesTest extends InHouse {
     assertThat(locations).hasSize(7);
     assertThat(locations.stream().filter(ShardLocation::landed)).hasSize(3);
     assertThat(house.catalog.commits.getLast().segments().getFirst().locations())
-        .as("whoever commits it hears what is owed")
+        .as("the commit includes the replicas that need healing")
         .hasSize(7);
   }
 
   @ParameterizedTest
   @ValueSource(ints = {SMALL, LARGE})
-  @DisplayName("C3: with a copy too few nothing is acknowledged")
+  @DisplayName("C3: a write below the quorum is not acknowledged")
   void oneTooFewFails(int size) {
     house.catalog.strategy = "Replicated";
     house.acknowledged = 4;
@@ -74,7 +74,7 @@ class ObjectStrategiesTest extends InHouse {
 
   @ParameterizedTest
   @ValueSource(ints = {SMALL, LARGE})
-  @DisplayName("C3: where fewer origins can be written than must be flushed, nothing is begun")
+  @DisplayName("C3: nothing is written if too few origins are writable")
   void tooFewOriginsRefuse(int size) {
     house.catalog.strategy = "Replicated";
     house.acknowledged = 4;
@@ -83,7 +83,7 @@ class ObjectStrategiesTest extends InHouse {
         house.failing(
             () -> house.putting("k", House.random(1, size), size, WritePrecondition.NONE));
     assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
-    assertThat(failure.text()).contains("4 copies must be flushed", "3 can be written");
+    assertThat(failure.text()).contains("4 durable replicas are required", "only 3 origins are writable");
     assertThat(house.origins).allMatch(origin -> origin.files.isEmpty());
   }
 

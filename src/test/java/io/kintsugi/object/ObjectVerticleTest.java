@@ -25,7 +25,7 @@ import java.util.Objects;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-/// The data path alone, its neighbours played over the bus (F2, F13).
+/// Tests put, get and copy against a fake catalog and fake origins (F2, F13).
 class ObjectVerticleTest extends InHouse {
   @Test
   void whatIsPutComesBackToTheByte() throws Exception {
@@ -111,7 +111,7 @@ class ObjectVerticleTest extends InHouse {
 
   @Test
   void aSmallRangeReadsOnlyTheCellsConcerned() throws Exception {
-    // What is late would be read elsewhere too.
+    // Use the default timeouts to avoid hedged reads.
     redeploy(DataPathConfig.USUAL);
     house.put("k", House.random(7, 3 * STRIPE));
     long before = house.origins.stream().mapToLong(origin -> origin.sentBytes.get()).sum();

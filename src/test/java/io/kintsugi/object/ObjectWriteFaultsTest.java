@@ -21,7 +21,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Writing while bodies, origins or the catalog fail (F2).
+/// Tests writes with failing bodies, origins and catalog (F2).
 class ObjectWriteFaultsTest extends InHouse {
   @Test
   void aBodyOfAnotherSizeLeavesNothing() {
@@ -106,7 +106,7 @@ class ObjectWriteFaultsTest extends InHouse {
   }
 
   @Test
-  @DisplayName("F6: what a client gave up while the disks were slow does not come back later")
+  @DisplayName("F6: a PUT abandoned during a slow flush is not committed")
   void aPutThatNobodyWaitsForIsNotCommitted() {
     house.origins.forEach(origin -> origin.flushMillis = 500);
     var failure =
@@ -120,18 +120,18 @@ class ObjectWriteFaultsTest extends InHouse {
   }
 
   @Test
-  @DisplayName("F6: what a client gave up while the catalog was away does not come back later")
+  @DisplayName("F6: a PUT abandoned during a catalog outage is not retried")
   void aCommitThatNobodyWaitsForIsNotAskedForAgain() {
     house.catalog.mishaps.add(FakeCatalog.Mishap.SILENT);
     var old = House.random(1, 1000);
     var failure =
         house.failing(() -> house.forsaking("k", old, () -> !house.catalog.commits.isEmpty()));
-    assertThat(failure.code()).as("it may have happened").isEqualTo(FailureCode.TIMEOUT);
+    assertThat(failure.code()).as("the commit outcome is unknown").isEqualTo(FailureCode.TIMEOUT);
     assertThat(house.catalog.commits).hasSize(1);
   }
 
   @Test
-  @DisplayName("F6: a copy onto itself brings no bytes back that were overwritten meanwhile")
+  @DisplayName("F6: a self-copy does not undo a concurrent overwrite")
   void aCopyOntoItselfGivesWayToWhatIsNewer() throws Exception {
     var fresh = House.random(2, 700);
     house.put("k", House.random(1, 500));
@@ -158,7 +158,7 @@ class ObjectWriteFaultsTest extends InHouse {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  @DisplayName("F6: a copy that its client gave up does not come back over newer bytes")
+  @DisplayName("F6: an abandoned copy is not committed")
   void aCopyThatNobodyWaitsForIsNotCommitted(boolean part) {
     house.put("from", House.random(1, 1000));
     var failure =
@@ -189,7 +189,7 @@ class ObjectWriteFaultsTest extends InHouse {
     var body = House.random(1, STRIPE);
     var failure =
         house.failing(() -> {
-          // It never ends, so its room stays taken.
+          // This write never ends, so it keeps its memory permit.
           house.stuck("stuck", body, body.length() + 1L);
           return house.putting("k", body, body.length(), WritePrecondition.NONE);
         });
@@ -218,7 +218,7 @@ class ObjectWriteFaultsTest extends InHouse {
       return Future.succeededFuture();
     });
     house.awaitUntil(() -> house.catalog.renewals.size() > before + 2);
-    // The first PUT drew four ids from 1 on; the one under way holds the next.
+    // The first PUT used ids 1 to 4, and the pending one has reserved id 5.
     assertThat(house.catalog.renewals.getLast().lowWater()).isEqualTo(5);
   }
 

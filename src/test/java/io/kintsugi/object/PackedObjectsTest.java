@@ -18,12 +18,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Small objects, whose copies share files: how they travel, and what a failure of one means to the
-/// others.
+/// Tests batching and failure isolation for small objects stored in packs.
 class PackedObjectsTest extends InHouse {
   private static final int SMALL_MAX = 131_072;
 
-  /// So long at least an origin that failed is passed over.
   private static final long SHUNNED_NANOS = 1_800_000_000;
 
   private List<Segment> putTogether(int count, int size) {
@@ -102,17 +100,17 @@ class PackedObjectsTest extends InHouse {
 
   @Test
   void thoseUnderWayTogetherShareQuestions() {
-    // All come while the first is flushed, however slow the machine is.
+    // A slow flush ensures that all other writes queue behind the first, even on a slow machine.
     house.origins.forEach(origin -> origin.flushMillis = 1_000);
     var segments = putTogether(40, 4_000);
     assertThat(segments)
         .allMatch(segment -> segment.locations().stream().allMatch(ShardLocation::landed));
     assertThat(house.origins.stream().flatMap(origin -> origin.requests.stream()))
-        .as("records of all questions")
+        .as("records across all batches")
         .satisfies(
             counts -> assertThat(counts.stream().mapToInt(Integer::intValue).sum()).isEqualTo(120));
     assertThat(house.origins)
-        .as("a first one alone, the rest together")
+        .as("one initial batch and one for the remaining records")
         .allMatch(origin -> origin.requests.size() <= 2);
     for (int i = 0; i < 40; i++) {
       assertWhole("k" + i, House.random(i, 4_000));
@@ -198,7 +196,6 @@ class PackedObjectsTest extends InHouse {
     assertWhole("k", body);
   }
 
-  /// Damage in one copy is served from another, and becomes a row.
   @ParameterizedTest
   @ValueSource(ints = {0, 64, 4096 + 10, 4096 + 64, 4096 + 64 + 3_999})
   void aDamagedCopyIsNotServed(int offset) {

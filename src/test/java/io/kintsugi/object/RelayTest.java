@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// T9: what was written narrower in an outage is written anew.
+/// Tests restriping of segments that were written with a narrow layout during an outage (T9).
 class RelayTest extends InHouse {
   private Buffer putNarrow() {
     house.origins.subList(4, 7).forEach(origin -> origin.placed = false);
@@ -35,7 +35,7 @@ class RelayTest extends InHouse {
   }
 
   @Test
-  @DisplayName("it holds the same bytes and says the same of itself, but for its layout")
+  @DisplayName("Restriping changes the layout but preserves data and metadata")
   void aNarrowSegmentIsWrittenAnew() {
     var body = putNarrow();
     var old = house.segment("k", 0);
@@ -59,7 +59,7 @@ class RelayTest extends InHouse {
 
   @ParameterizedTest
   @ValueSource(ints = {5_000, 900_000})
-  @DisplayName("T9: the further segments of a long object are written anew with their own bytes")
+  @DisplayName("T9: every segment of a large object is restriped from its own range")
   void whatFollowsTheFirstSegmentIsWrittenAnewToo(int rest) throws Exception {
     redeploy(new DataPathConfig(1_000_000, 1_500, 3_000, 1_000, 200, 131_072, 2_000));
     house.catalog.strategy = "Replicated";
@@ -79,7 +79,7 @@ class RelayTest extends InHouse {
   @ParameterizedTest
   @ValueSource(ints = {0, 5_000, 900_000})
   @DisplayName(
-      "C1: what was written before origins came is copied to them, small as it was: packed")
+      "C1: replicated segments extend to new origins, and small ones stay packed")
   void whatIsToBeEverywhereIsWrittenToAll(int size) {
     house.catalog.strategy = "Replicated";
     house.acknowledged = 2;
@@ -104,7 +104,7 @@ class RelayTest extends InHouse {
   }
 
   @Test
-  @DisplayName("C1: what is copied to more origins is at no moment on fewer than before")
+  @DisplayName("C1: restriping never reduces the number of durable replicas")
   void theSwapLosesNoCopy() {
     house.catalog.strategy = "Replicated";
     house.origins.subList(3, 7).forEach(origin -> origin.placed = false);
@@ -144,7 +144,7 @@ class RelayTest extends InHouse {
   }
 
   @Test
-  @DisplayName("a new shard that does not read back is never pointed to")
+  @DisplayName("A shard that fails read-back verification is never referenced")
   void whatReadsBackWrongIsNotSwapped() {
     putNarrow();
     var old = house.segment("k", 0);
@@ -158,7 +158,7 @@ class RelayTest extends InHouse {
     assertThat(house.catalog.swaps).isEmpty();
   }
 
-  /// Writes a byte of a shard over as if it had been meant so: its block stays sound.
+  /// Corrupts a byte and recomputes the block checksum, so that the block still verifies.
   private void forge(Segment segment, int index) {
     var layout = segment.layout();
     var striping =
@@ -179,12 +179,12 @@ class RelayTest extends InHouse {
   }
 
   @Test
-  @DisplayName("bytes that are not what was stored are never written anew, sound as they look")
+  @DisplayName("Data that does not match its MD5 is not restriped")
   void whatWasWrongFromTheStartIsNotSwapped() {
     var body = putNarrow();
     var old = house.segment("k", 0);
     forge(old, 0);
-    assertThat(house.get("k").bytes()).as("no block of it looks bad").isNotEqualTo(body);
+    assertThat(house.get("k").bytes()).as("block checksums do not detect the corruption").isNotEqualTo(body);
     var failure =
         house.failing(
             () -> house.env().bus().request(ObjectContract.RELAY_SEGMENT, wish(old)).mapEmpty());

@@ -6,11 +6,11 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 
-/// Changes to the rows of an object that others than its writer make.
+/// Changes shard locations in the fake catalog.
 final class Rows {
   private Rows() {}
 
-  /// Moves every shard to the origins that held none, under new attempts, as a heal would.
+  /// Moves every shard to an unused origin under a new attempt id, as a heal would.
   static void moveAll(House house, String key, ObjectEntry entry) {
     var segment = entry.segments().getFirst();
     var free =

@@ -19,7 +19,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 
-/// A real folder on which writes, reads and openings can be made to fail or hang.
+/// A local driver with injectable errors, delays and hangs, and counters for its calls.
 final class FaultyDriver extends ForwardingDriver {
   volatile @Nullable DriverError onWrite;
   volatile @Nullable DriverError onRead;
@@ -30,54 +30,48 @@ final class FaultyDriver extends ForwardingDriver {
   volatile boolean appends = true;
   volatile @Nullable CountDownLatch hangOnFlush;
 
-  /// One for each flush of a pack to come, until there are no more.
+  /// Errors for the next pack flushes, one each.
   final Queue<DriverError> onFlush = new ConcurrentLinkedQueue<>();
 
   final AtomicInteger directoryFlushes = new AtomicInteger();
   volatile @Nullable CountDownLatch hangOnDirectoryFlush;
 
-  /// One for each flush of a folder to come, until there are no more.
+  /// Errors for the next directory flushes, one each.
   final Queue<DriverError> onDirectoryFlushes = new ConcurrentLinkedQueue<>();
 
-  /// One for each flush of a file to come, until there are no more.
+  /// Errors for the next file flushes, one each.
   final Queue<DriverError> onFileFlush = new ConcurrentLinkedQueue<>();
 
   final AtomicInteger fileFlushes = new AtomicInteger();
 
-  /// Happens right after a file was flushed.
   volatile @Nullable Runnable afterFileFlush;
 
-  /// Happens right after a pack was flushed.
   volatile Runnable afterPackFlush = () -> {};
 
-  /// Small files, such as the marker, and looks at the room hang.
+  /// Blocks marker reads and free space queries, and therefore probes.
   volatile @Nullable CountDownLatch hangOnSmall;
 
-  /// Each read, each flush of a file takes so much longer.
   volatile long readDelayMillis;
 
   volatile long flushDelayMillis;
 
-  /// One for each listing to come, until there are no more.
+  /// Errors for the next listings, one each.
   final Queue<DriverError> onList = new ConcurrentLinkedQueue<>();
 
   final AtomicInteger lists = new AtomicInteger();
 
-  /// What listing these folders fails with.
+  /// Listing errors by directory.
   final Map<String, DriverError> onDirectory = new ConcurrentHashMap<>();
 
-  /// Names of which listings tell nothing else.
   final Set<String> untold = ConcurrentHashMap.newKeySet();
 
   private final AtomicInteger hanging = new AtomicInteger();
 
-  /// How often the connection broke, and with it all that was open for reading.
   private final AtomicInteger breaks = new AtomicInteger();
 
-  /// Reads of this position of any file fail; -1 for none.
+  /// Reads that cover this offset fail in every file; -1 disables it.
   volatile long badSpot = -1;
 
-  /// Flushes of packs, packs made and closed, and files opened for reading.
   final AtomicInteger flushes = new AtomicInteger();
 
   final AtomicInteger created = new AtomicInteger();
@@ -85,10 +79,8 @@ final class FaultyDriver extends ForwardingDriver {
   final AtomicInteger opened = new AtomicInteger();
   final AtomicInteger reads = new AtomicInteger();
 
-  /// Files that were open for reading, and were closed since.
   final AtomicInteger closedReads = new AtomicInteger();
 
-  /// Those of them that a thread was reading just then.
   final AtomicInteger closedUnderWay = new AtomicInteger();
 
   FaultyDriver(Path root) {
@@ -101,17 +93,15 @@ final class FaultyDriver extends ForwardingDriver {
     }
   }
 
-  /// As if the server had been started anew.
+  /// Invalidates all open read handles, like a server restart.
   void breakOpenFiles() {
     breaks.incrementAndGet();
   }
 
-  /// Until a thread hangs.
   void awaitHanging() {
     awaitThat(() -> hanging.get() > 0);
   }
 
-  /// Until so many files that were read are closed.
   void awaitClosedReads(int count) {
     awaitThat(() -> closedReads.get() >= count);
   }

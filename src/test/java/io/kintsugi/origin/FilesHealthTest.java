@@ -49,7 +49,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Origins for plain files are judged as those for shards are (B4, B6, B9).
+/// Tests that file origins have the same health tracking as shard origins (B4, B6, B9).
 @ExtendWith(VertxExtension.class)
 class FilesHealthTest {
   @TempDir Path directory;
@@ -101,7 +101,7 @@ class FilesHealthTest {
   }
 
   @Test
-  @DisplayName("B4: all figures of an origin for plain files are told, and a word on it holds")
+  @DisplayName("B4: a file origin reports its health and keeps an override across restarts")
   void figuresAndForce() throws Exception {
     var life = start();
     read("a", find("a"));
@@ -130,7 +130,7 @@ class FilesHealthTest {
   }
 
   @Test
-  @DisplayName("B3: a root that was registered by its device is the same, and is known better now")
+  @DisplayName("B3: a root identity based on the device number is upgraded")
   void aRootRegisteredByItsDeviceIsTakenOver() throws Exception {
     var key =
         Files.readAttributes(house.root("nas"), BasicFileAttributes.class).fileKey().toString();
@@ -147,9 +147,9 @@ class FilesHealthTest {
   }
 
   @Test
-  @DisplayName("B6: an origin that drops its readers is spared for a moment, while listings go on")
+  @DisplayName("B6: read failures open the read breaker while listings continue")
   void theBreaker() throws Exception {
-    // Probes find nothing wrong. Only who was ill before is not believed to be well at once.
+    // Probes keep succeeding, so only the cooldown after a second ejection delays recovery.
     house.with(
         "health",
         new JsonObject()
@@ -180,7 +180,7 @@ class FilesHealthTest {
   }
 
   @Test
-  @DisplayName("B6: one file that cannot be read makes nobody ill, another one in a row does")
+  @DisplayName("B6: only consecutive errors on different files make an origin unhealthy")
   void spoiltFiles() throws Exception {
     start();
     var a = find("a");
@@ -197,7 +197,7 @@ class FilesHealthTest {
   }
 
   @Test
-  @DisplayName("B4: what clients ask for makes no origin ill: a name it cannot have is not there")
+  @DisplayName("B4: an unsupported name is not found and does not affect health")
   void aNameThatCannotBeIsNotThere() throws Exception {
     start();
     for (var letter : List.of("c", "d", "e", "f")) {
@@ -208,7 +208,7 @@ class FilesHealthTest {
   }
 
   @Test
-  @DisplayName("B2: what cannot be looked at is named, and holds up neither a walk nor a sweep")
+  @DisplayName("B2: unreadable paths are reported and stop neither listing nor sweep")
   void whatCannotBeLookedAtHoldsUpNothing() throws Exception {
     var files = house.root("nas");
     for (var path : List.of("ill", "lost+found/.kintsugi-1.part", "lost+found/x", "z/y")) {
@@ -257,13 +257,13 @@ class FilesHealthTest {
   }
 
   @Test
-  @DisplayName("B2: a file of which nothing comes is read no longer than somebody waits for it")
+  @DisplayName("B2: hashing stops at the caller's timeout")
   void aReadingEndsSoonAfterNobodyWaits() throws Exception {
     try (var file = new RandomAccessFile(house.root("nas").resolve("long").toFile(), "rw")) {
       file.setLength(200L << 20);
     }
     for (var name : List.of("a", "long")) {
-      // What is young is waited for.
+      // Avoid the wait for recently modified files.
       Files.setLastModifiedTime(
           house.root("nas").resolve(name), FileTime.from(Instant.now().minusSeconds(3600)));
     }
@@ -289,7 +289,7 @@ class FilesHealthTest {
   }
 
   @Test
-  @DisplayName("B9: an origin for plain files of which nothing comes back is hung, and recovers")
+  @DisplayName("B9: a hung file origin fails fast and recovers")
   void hung() throws Exception {
     house.with("checkTimeoutMillis", 2_000);
     house.with("health", new JsonObject().put("local", new JsonObject().put("recheckMillis", 100)));

@@ -54,7 +54,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Origins for plain files beside those for shards, on real folders (B1, B2, B4).
+/// Tests registering, listing and reading file origins on real directories (B1, B2, B4).
 @ExtendWith(VertxExtension.class)
 class FilesOriginTest {
   private static final OriginChange PRIORITY =
@@ -89,7 +89,7 @@ class FilesOriginTest {
     Files.createDirectories(file.getParent());
     Files.write(file, bytes);
     Files.setLastModifiedTime(file, FileTime.from(AT));
-    // The clock of a file system goes in steps: what is written next is to bear another time.
+    // Wait for the file system clock to tick, so that the next write gets another ctime.
     var time = Files.getAttribute(file, "unix:ctime");
     while (Files.getAttribute(Files.write(directory.resolve("clock"), new byte[1]), "unix:ctime")
         .equals(time)) {
@@ -120,7 +120,7 @@ class FilesOriginTest {
   }
 
   @Test
-  @DisplayName("B2: a folder is registered once, and neither what is in it nor what it is in again")
+  @DisplayName("B2: file origins cannot be nested")
   void noOriginLiesWithinAnother() throws Exception {
     var photos = Files.createDirectories(files.resolve("photos"));
     create("nas", photos);
@@ -131,7 +131,7 @@ class FilesOriginTest {
   }
 
   @Test
-  @DisplayName("B2: an origin for plain files may hold any, bears no marker and no shard")
+  @DisplayName("B2: a file origin keeps its files and receives no marker or shards")
   void itIsTakenAsItIsAndTakesNoPartInThePool() throws Exception {
     write("holiday/a.jpg", new byte[7]);
     var made = create("nas", files);
@@ -150,7 +150,7 @@ class FilesOriginTest {
     assertFails(
         CONFLICT,
         () -> house.ask(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("nas", "start")),
-        "plain files");
+        "is a file origin");
     house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("nas", false));
     assertThat(house.ask(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins()).origins())
         .isEmpty();
@@ -159,18 +159,18 @@ class FilesOriginTest {
 
   @Test
   void whatCannotBeOneIsRefused() throws Exception {
-    assertFails(CONFLICT, () -> create("nas", house.root("nowhere")), "not there");
+    assertFails(CONFLICT, () -> create("nas", house.root("nowhere")), "does not exist");
     assertFails(CONFLICT, () -> create("nas", house.root("disk-1")), "disk-1");
     assertFails(CONFLICT, () -> create("nas", house.root("disk-1").resolve("objects")), "disk-1");
     assertFails(CONFLICT, () -> create("nas", directory), "disk-1");
     Files.copy(
         house.root("disk-1").resolve("kintsugi-origin.json"),
         files.resolve("kintsugi-origin.json"));
-    assertFails(CONFLICT, () -> create("nas", files), "for shards");
+    assertFails(CONFLICT, () -> create("nas", files), "shard origin");
   }
 
   @Test
-  @DisplayName("B4: another folder in its place is noticed at once, and is not a missing file")
+  @DisplayName("B4: a replaced root is reported as unavailable, not as missing files")
   void anotherFolderInItsPlaceIsNoticed() throws Exception {
     write("a", new byte[1]);
     create("nas", files);
@@ -180,11 +180,11 @@ class FilesOriginTest {
     assertFails(UNAVAILABLE, () -> find("a"));
     Files.createDirectory(files);
     assertFails(UNAVAILABLE, () -> find("a"));
-    // A probe that was under way already may have seen no folder.
+    // A probe that was already running may have found no directory.
     await().untilAsserted(() -> assertThat(house.check("nas").marker()).isEqualTo("foreign"));
     var state = house.check("nas");
     assertThat(state.health()).isEqualTo("unhealthy");
-    assertThat(state.reason()).contains("another folder");
+    assertThat(state.reason()).contains("different directory");
     assertFails(
         UNAVAILABLE,
         () ->
@@ -198,7 +198,7 @@ class FilesOriginTest {
   }
 
   @Test
-  @DisplayName("B2: in a folder that is not there nothing is known to be missing")
+  @DisplayName("B2: a missing required directory is reported as unavailable")
   void inAFolderThatIsNotThereNothingIsKnown() throws Exception {
     write("photos/2026/a", new byte[1]);
     create("nas", files);
@@ -209,7 +209,7 @@ class FilesOriginTest {
       assertFails(
           UNAVAILABLE,
           () -> house.ask(list, new ListFiles("fotos", "", 9, deep, "fotos")),
-          "no folder fotos");
+          "no directory fotos");
     }
     var find = OriginFileReadContract.FIND_FILE.at("nas");
     assertFails(NOT_FOUND, () -> house.ask(find, new FindFile("photos/b", "photos")));
@@ -232,7 +232,7 @@ class FilesOriginTest {
   }
 
   @Test
-  @DisplayName("B11: an origin for plain files may stand in the configuration, and stays")
+  @DisplayName("B11: a file origin from the configuration file survives reloads")
   void theConfigurationMayNameOne() throws Exception {
     house.stop(life);
     write("a", new byte[3]);
@@ -244,7 +244,7 @@ class FilesOriginTest {
         CONFLICT,
         () -> house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("nas", true)),
         "configuration");
-    // Whatever is changed has everything read again of which the catalog has rows.
+    // Every change reloads all definitions from the catalog.
     create("box", Files.createDirectories(house.root("box")));
     house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("box", false));
     house.ask(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin("disk-1", PRIORITY));
@@ -258,7 +258,7 @@ class FilesOriginTest {
   }
 
   @Test
-  @DisplayName("B11: where shards are no configuration makes plain files of them")
+  @DisplayName("B11: the configuration cannot expose shards as user files")
   void theConfigurationDoesNotShowShards() throws Exception {
     house.stop(life);
     var within = Files.createDirectories(house.root("disk-1").resolve("objects/x"));
@@ -305,7 +305,7 @@ class FilesOriginTest {
   }
 
   @Test
-  @DisplayName("B2: a walk over everything comes in the order of keys, in pages of any length")
+  @DisplayName("B2: recursive listings are in key order for any page size")
   void theWalkComesInOrder() throws Exception {
     var paths = List.of("a!", "a-b", "a/b/c", "a/b/d", "a/b-", "a/é", "a0", "b", "z/y/x/w/v");
     for (var path : paths) {
@@ -344,7 +344,7 @@ class FilesOriginTest {
 
   @Test
   @DisplayName(
-      "B2: a file that was written to since it was found is not given out for the one found")
+      "B2: reading with a stale fingerprint fails")
   void aFileThatWasWrittenToIsAnotherOne() throws Exception {
     write("a", "before".getBytes(UTF_8));
     create("nas", files);
@@ -360,7 +360,7 @@ class FilesOriginTest {
   }
 
   @Test
-  @DisplayName("B2: nobody gets all bytes of a file that was written to while it was read")
+  @DisplayName("B2: a read never completes if the file is modified during it")
   void theLastBytesWaitUntilTheFileIsKnownToBeTheSame() throws Exception {
     int length = 1_500_000;
     write("a", new byte[length]);

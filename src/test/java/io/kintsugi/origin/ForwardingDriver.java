@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// Does what another driver does.
+/// A driver that delegates every call, as a base for test decorators.
 public abstract class ForwardingDriver implements StorageDriver {
   private final StorageDriver real;
 
@@ -162,7 +162,7 @@ public abstract class ForwardingDriver implements StorageDriver {
     return real.watch(directory, listener);
   }
 
-  /// A test may start its origin once more with the very driver that it stopped.
+  /// Leaves the delegate open, so that a test can restart an origin with the same driver.
   @Override
   public void close() {}
 }

@@ -79,14 +79,14 @@ import java.util.function.Supplier;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 
-/// The neighbours of the origins, played over the bus: the catalog, and those who put, get and
-/// scan. Every method waits for its answer.
+/// Deploys the origin feature against a fake catalog and provides blocking wrappers for its bus
+/// calls.
 public final class House {
   static final String CLUSTER = "c".repeat(32);
   static final Instant CREATED = Instant.parse("2026-01-01T00:00:00Z");
   private static final int PIECE_BYTES = 100_000;
 
-  /// Only what never comes takes so long, however slow the machine is.
+  /// Long enough that only a hang reaches it.
   static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   static {
@@ -105,7 +105,6 @@ public final class House {
   public volatile boolean catalogEmpty = true;
   volatile boolean refuseSaves;
 
-  /// Why the catalog is not in use.
   volatile @Nullable String held;
 
   private final Context context;
@@ -156,7 +155,7 @@ public final class House {
     var row = rows.get(wanted.originId());
     var before = row == null ? null : row.incarnation();
     if (refuseSaves || !Objects.equals(before, wanted.replaces())) {
-      return Future.failedFuture(KintsugiException.of(FailureCode.CONFLICT, "not what it was"));
+      return Future.failedFuture(KintsugiException.of(FailureCode.CONFLICT, "Origin row changed concurrently"));
     }
     var saved =
         new OriginRow(
@@ -196,7 +195,7 @@ public final class House {
     return this;
   }
 
-  /// An origin for plain files in a folder of that name, which is made.
+  /// Creates a directory and registers it as a file origin.
   void createFiles(String id) throws Exception {
     Files.createDirectories(root(id));
     ask(
@@ -244,8 +243,8 @@ public final class House {
     return ask(OriginContract.CHECK_ORIGIN, new OriginContract.CheckOrigin(id));
   }
 
-  /// Probes until the origin fares so: a thread that hung takes a moment to come back, and a probe
-  /// that was under way already may have met what is over now.
+  /// Probes until the origin has this health. A single probe may have started before the fault was
+  /// cleared.
   OriginState checkUntil(String id, String health) throws Exception {
     long begin = System.nanoTime();
     var state = check(id);
@@ -274,7 +273,7 @@ public final class House {
     return begin(id, incarnation(id), shards.name(index).path(), file, file.length, true);
   }
 
-  /// Offers bytes under a name; must run on the context.
+  /// Streams a shard to the origin. Must run on the fixture's context.
   Future<ShardWritten> begin(
       String id, String incarnation, String name, byte[] bytes, long told, boolean end) {
     var sink = env.streams().offer();
@@ -292,7 +291,7 @@ public final class House {
     } else {
       env.after(
           Duration.ofMillis(50),
-          () -> sink.abort(KintsugiException.of(FailureCode.CANCELLED, "the client went away")));
+          () -> sink.abort(KintsugiException.of(FailureCode.CANCELLED, "Client disconnected")));
     }
     return response;
   }
@@ -322,7 +321,7 @@ public final class House {
         .getBytes();
   }
 
-  /// Whoever reads a shard, until he no longer wants to.
+  /// Starts a read that discards its data, for the test to cancel.
   ByteStreamSource reading(String id, ShardFiles shards, int index, long length) throws Exception {
     return on(() -> {
       var source = env.streams().await(StreamTransport.SHARD_WINDOW_BYTES);
@@ -344,12 +343,11 @@ public final class House {
 
   void cancel(ByteStreamSource source) throws Exception {
     on(() -> {
-      source.cancel(KintsugiException.of(FailureCode.CANCELLED, "no longer wanted"));
+      source.cancel(KintsugiException.of(FailureCode.CANCELLED, "Cancelled by the test"));
       return Future.succeededFuture();
     });
   }
 
-  /// A range of a plain file.
   byte[] readFile(String id, String path, FileStamp stamp, long offset, long length)
       throws Exception {
     return on(
@@ -366,9 +364,7 @@ public final class House {
         .getBytes();
   }
 
-  /// How many bytes of a plain file come until its reading fails.
-  ///
-  /// @param meanwhile happens when the first ones are here
+  /// Returns how many bytes of a file arrive before its stream fails.
   int bytesUntilFailure(String id, String path, FileStamp stamp, Runnable meanwhile)
       throws Exception {
     return on(() -> {
@@ -376,7 +372,7 @@ public final class House {
       var all = Buffer.buffer();
       Promise<Integer> failed = Promise.promise();
       source.exceptionHandler(_ -> failed.complete(all.length()));
-      source.endHandler(_ -> failed.fail("it ended as if it were whole"));
+      source.endHandler(_ -> failed.fail("Expected the stream to fail"));
       source.handler(bytes -> {
         if (all.length() == 0) {
           meanwhile.run();
@@ -412,7 +408,7 @@ public final class House {
         new VerifyShard(shards.name(index).path(), incarnation(id), depth, packed));
   }
 
-  /// Asks to write records; must run on the context.
+  /// Must run on the fixture's context.
   Future<RecordsWritten> beginRecords(String id, ShardRecord... records) {
     return env.bus()
         .request(
@@ -424,7 +420,7 @@ public final class House {
     return on(() -> beginRecords(id, records)).records();
   }
 
-  /// Writes one record that is expected to land in a pack.
+  /// Writes one record and asserts that it was stored in a pack.
   PackLocation packed(String id, ShardFiles shards, int index) throws Exception {
     var written = records(id, shards.record(index)).getFirst();
     if (written.packed() == null) {
@@ -471,7 +467,7 @@ public final class House {
     return env;
   }
 
-  /// Runs on the context of the house and waits.
+  /// Runs a task on the fixture's context and waits for its result.
   public <T> T on(Supplier<Future<T>> work) throws Exception {
     Promise<T> done = Promise.promise();
     context.runOnContext(_ -> work.get().onComplete(done));
@@ -487,7 +483,7 @@ public final class House {
     } catch (ExecutionException e) {
       throw e.getCause() instanceof Exception cause ? cause : e;
     } catch (TimeoutException e) {
-      throw new AssertionError("no answer", e);
+      throw new AssertionError("Timed out waiting for a response", e);
     }
   }
 }

@@ -25,8 +25,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
 
-/// A local origin `right`, and one each behind sshd, smbd and S3Proxy with a wire between that
-/// counts, on which files are kept equal to those on the first.
+/// Provides a local source origin and local, SFTP, SMB and S3 targets. Remote targets are real
+/// servers behind byte-counting proxies.
 final class MirrorBed implements AutoCloseable {
   static final List<String> KINDS = List.of("local", "sftp", "smb", "s3");
   static final String NAME = "films/one";
@@ -39,9 +39,7 @@ final class MirrorBed implements AutoCloseable {
   private final Map<String, Path> roots = new HashMap<>();
   private final List<Runnable> servers = new ArrayList<>();
 
-  /// What it took.
-  ///
-  /// @param wireBytes of the connection to the server, in both directions; 0 for a folder
+  /// @param wireBytes network traffic in both directions; 0 for the local target
   record Took(FileRefreshed told, long wireBytes, double seconds) {}
 
   MirrorBed(Vertx vertx, Path directory) throws Exception {
@@ -130,7 +128,7 @@ final class MirrorBed implements AutoCloseable {
     servers.add(server::close);
     var wire = wire("s3", server.port());
     roots.put("s3", server.bucket());
-    // Only a root that is there can be added.
+    // A file origin's root must exist.
     Files.writeString(server.bucket().resolve(".kintsugi"), "root");
     create(
         "s3",
@@ -138,12 +136,11 @@ final class MirrorBed implements AutoCloseable {
         Map.of("access_key", S3Servers.ACCESS_KEY, "secret_key", S3Servers.SECRET_KEY));
   }
 
-  /// The copy that is right.
   Path right() {
     return house.root("right").resolve(NAME);
   }
 
-  /// The copy at a kind of place, as it lies on that server's disk.
+  /// Returns the target file on the server's disk.
   Path copy(String kind) {
     return Objects.requireNonNull(roots.get(kind)).resolve(NAME);
   }
@@ -165,7 +162,7 @@ final class MirrorBed implements AutoCloseable {
     return Files.mismatch(right(), copy(kind)) < 0;
   }
 
-  /// Fills the copy that is right with new bytes.
+  /// Fills the source file with random data.
   void fill(long seed, long sizeBytes) throws IOException {
     var random = new Random(seed);
     var piece = new byte[PIECE_BYTES];
@@ -177,14 +174,13 @@ final class MirrorBed implements AutoCloseable {
     }
   }
 
-  /// Writes over some bytes of a file in the middle.
   static void overwrite(Path file, long position, byte[] bytes) throws IOException {
     try (var channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
       channel.write(ByteBuffer.wrap(bytes), position);
     }
   }
 
-  /// Inserts bytes, so that all behind them is shifted.
+  /// Inserts bytes into the source file, shifting the rest.
   void insert(long position, byte[] bytes) throws IOException {
     var made = right().resolveSibling("made");
     try (var from = FileChannel.open(right(), StandardOpenOption.READ);

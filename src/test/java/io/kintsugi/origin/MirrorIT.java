@@ -14,11 +14,11 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Copies on real servers that are brought up to date, with the bytes on the wire counted (B10).
+/// Tests delta sync against real servers and measures the network traffic (B10).
 class MirrorIT {
   private static final boolean LONG = Boolean.getBoolean("kintsugi.long");
 
-  /// A bucket takes parts of 5 MiB at least, so a small edit is little of a long file only.
+  /// S3 parts are at least 5 MiB, so the file must be larger for an edit to be a small fraction.
   private static final long BYTES_IN_A_BUCKET = LONG ? 1L << 30 : 64L << 20;
 
   private static final long BYTES_ELSEWHERE = LONG ? 1L << 30 : 24L << 20;
@@ -40,20 +40,19 @@ class MirrorIT {
     House.await(vertx.close());
   }
 
-  /// A new file, and a copy of it at a kind of place.
+  /// Creates a new source file and syncs it to the target.
   private void copyTo(String kind) throws Exception {
     bytes = kind.equals("s3") ? BYTES_IN_A_BUCKET : BYTES_ELSEWHERE;
     bed.fill(kind.hashCode(), bytes);
     makeEqual(kind);
   }
 
-  /// The copy at a kind of place is made equal, and its recipe is known from then on.
   private void makeEqual(String kind) throws Exception {
     bed.refresh(kind, Trust.RECIPES);
     assertThat(bed.isEqual(kind)).isTrue();
     var again = bed.refresh(kind, Trust.RECIPES);
     assertThat(again.told().outcome()).isEqualTo(Outcome.SAME);
-    assertThat(again.told().targetKnown()).as("the recipe was kept").isTrue();
+    assertThat(again.told().targetKnown()).as("target index is cached").isTrue();
     assertThat(again.told().sourceKnown()).isTrue();
     assertThat(again.wireBytes()).isLessThan(bytes / 100);
   }
@@ -61,7 +60,7 @@ class MirrorIT {
   @ParameterizedTest
   @ValueSource(strings = {"local", "sftp", "smb", "s3"})
   @DisplayName(
-      "B10: a small edit and one that shifts everything move less than a tenth of the file")
+      "B10: a small overwrite or insertion transfers less than 10% of the file")
   void smallEditsMoveLessThanATenth(String kind) throws Exception {
     copyTo(kind);
 
@@ -77,7 +76,7 @@ class MirrorIT {
     assertSmall(shift);
   }
 
-  /// Everything on the wire counts: what is sent, read back, asked for and answered.
+  /// Counts all traffic, including read-back and protocol overhead.
   private void assertSmall(MirrorBed.Took took) {
     var told = took.told();
     assertThat(told.outcome()).isEqualTo(Outcome.PIECED);
@@ -93,7 +92,7 @@ class MirrorIT {
 
   @ParameterizedTest
   @ValueSource(strings = {"sftp", "s3"})
-  @DisplayName("B10: rot without a trace at a server is found by reading it, and healed")
+  @DisplayName("B10: silent corruption is found by reading the target, and healed")
   void rotWithoutATraceIsFoundByReading(String kind) throws Exception {
     copyTo(kind);
     var copy = bed.copy(kind);
@@ -111,7 +110,7 @@ class MirrorIT {
   @ParameterizedTest
   @ValueSource(strings = {"sftp", "smb"})
   @DisplayName(
-      "B10: a copy that was changed from outside is read once, which counts, and is mended")
+      "B10: an externally modified target is indexed again and healed")
   void aCopyThatWasChangedFromOutsideIsReadOnce(String kind) throws Exception {
     copyTo(kind);
     MirrorBed.overwrite(bed.copy(kind), bytes / 2, new byte[] {1, 2, 3, 4});

@@ -22,23 +22,19 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/// One who wants copies to be equal, played over the bus.
+/// Requests file syncs over the bus and records their progress.
 final class Mirrors {
   private final House house;
 
-  /// The phases of what was asked for last, in their order.
+  /// The phases of the last sync, in order.
   final List<String> phases = new CopyOnWriteArrayList<>();
 
-  /// What may be replaced; null: whatever is there.
   volatile @Nullable Replaced replaced;
 
-  /// The time that the copy is to bear; null: that of its making.
   volatile @Nullable Instant modified;
 
-  /// How fast it is to be read at most; 0: as fast as it can be.
   volatile long bytesPerSecond;
 
-  /// The work is called off where it comes to this.
   volatile String stopAt = "";
 
   Mirrors(House house) {
@@ -63,13 +59,13 @@ final class Mirrors {
     }
   }
 
-  /// Must run on the context of the house.
+  /// Must run on the fixture's context.
   Future<FileRefreshed> begin(String to, String from, String path, Trust trust) {
     var source = house.env().streams().await(StreamTransport.SHARD_WINDOW_BYTES);
     Promise<FileRefreshed> done = Promise.promise();
     RecordParser.newDelimited("\n", source)
         .exceptionHandler(done::tryFail)
-        .endHandler(_ -> done.tryFail(new AssertionError("it ended without a result")))
+        .endHandler(_ -> done.tryFail(new AssertionError("Stream ended without a result")))
         .handler(line -> take(source, line.toString(StandardCharsets.UTF_8), done));
     house
         .env()
@@ -89,7 +85,7 @@ final class Mirrors {
     var line = JsonCodec.decode(text, RefreshLine.class);
     phases.add(line.phase());
     if (line.phase().equals(stopAt)) {
-      var reason = KintsugiException.of(FailureCode.CANCELLED, "called off");
+      var reason = KintsugiException.of(FailureCode.CANCELLED, "Cancelled by the test");
       source.cancel(reason);
       done.tryFail(reason);
     } else if (line.result() != null) {

@@ -26,8 +26,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// What an origin lets be taken away, and what it then says (T11, T12): nothing on the word of a
-/// disk that is not ours, and everything can be asked again.
+/// Tests that removal, quarantine and restore are idempotent and require a verified marker (T11,
+/// T12).
 @ExtendWith(VertxExtension.class)
 class OriginClearingTest {
   private static final String ID = "disk-1";
@@ -159,11 +159,11 @@ class OriginClearingTest {
           .as(other)
           .isTrue();
     }
-    // It keeps nobody else from being treated.
+    // The active pack does not fail the rest of the batch.
     var request = new TreatNames(house.incarnation(ID), List.of(pack, name), true);
     var names = house.ask(OriginGcContract.QUARANTINE_NAMES.at(ID), request).names();
     assertThat(names).extracting(NameTreated::done).containsExactly(false, true);
-    assertThat(names.getFirst().failure()).isEqualTo("it is being written");
+    assertThat(names.getFirst().failure()).isEqualTo("the pack is being written");
     assertThat(house.root(ID).resolve(pack)).exists();
     var removal = new TreatNames(house.incarnation(ID), List.of(pack), true);
     var refused = catchThrowable(() -> house.ask(OriginGcContract.REMOVE_NAMES.at(ID), removal));
@@ -226,7 +226,7 @@ class OriginClearingTest {
             KintsugiException.from(catchThrowable(() -> other.write("disk-9", SHARDS, 1))).text())
         .contains("braked");
     other.ask(OriginGcContract.BRAKE_ORIGIN.at("disk-9"), new BrakeOrigin(null));
-    assertThat(other.check("disk-9").braked()).as("said later").isNull();
+    assertThat(other.check("disk-9").braked()).as("a probe does not restore cleared safe mode").isNull();
     own.close().await();
   }
 }

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// What is copied from pack to pack (T13): only what was verified to the last byte.
+/// Tests that compaction copies only fully verified records (T13).
 @ExtendWith(VertxExtension.class)
 class OriginCopyingTest {
   private static final String ID = "disk-1";
@@ -153,7 +153,7 @@ class OriginCopyingTest {
   }
 
   @Test
-  @DisplayName("T17: what a disk did not keep as it was told takes nobody's place")
+  @DisplayName("T17: a copy that fails read-back does not replace the original")
   void aCopyThatDoesNotReadBackIsNone() throws Exception {
     driver.afterPackFlush =
         () -> {
@@ -166,7 +166,7 @@ class OriginCopyingTest {
         };
     var copied = copy();
     assertThat(copied.get(VICTIM).packed()).isNull();
-    assertThat(copied.get(VICTIM).detail()).contains("reads back");
+    assertThat(copied.get(VICTIM).detail()).contains("read-back failed");
     assertThat(copied).filteredOn(record -> record.packed() != null).hasSize(COUNT - 1);
   }
 

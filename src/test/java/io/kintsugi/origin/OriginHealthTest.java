@@ -44,7 +44,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// How origins are judged, deployed alone with their neighbours played over the bus (B4, B5, B6).
+/// Tests health tracking, overrides and circuit breakers of shard origins (B4, B5, B6).
 @ExtendWith(VertxExtension.class)
 class OriginHealthTest {
   private static final ShardFiles SHARDS = ShardFiles.of(ShardFiles.writeId(1));
@@ -110,7 +110,7 @@ class OriginHealthTest {
   }
 
   @Test
-  @DisplayName("B4: what is forced holds until its time, against what probes say")
+  @DisplayName("B4: an override takes precedence over probes until it expires")
   void forced() throws Exception {
     house.origin("disk-1");
     start();
@@ -133,7 +133,7 @@ class OriginHealthTest {
   }
 
   @Test
-  @DisplayName("B4: what is forced holds in a next life too, until its time")
+  @DisplayName("B4: an override survives restarts until it expires")
   void forcedInANextLife() throws Exception {
     house.origin("disk-1");
     var first = start();
@@ -158,7 +158,7 @@ class OriginHealthTest {
   }
 
   @Test
-  @DisplayName("B5: that all origins are unhealthy is told once, until one is well again")
+  @DisplayName("B5: an outage of all origins is published once")
   void allUnhealthy() throws Exception {
     var events = new CopyOnWriteArrayList<AllOriginsUnhealthy>();
     house.listen(OriginHealthContract.ALL_ORIGINS_UNHEALTHY, events::add);
@@ -181,11 +181,11 @@ class OriginHealthTest {
   }
 
   @Test
-  @DisplayName("B4: an origin that waits until the catalog is in use is not ill")
+  @DisplayName("B4: an origin that waits for a fenced catalog is not unhealthy")
   void waiting() throws Exception {
     var events = new CopyOnWriteArrayList<AllOriginsUnhealthy>();
     house.listen(OriginHealthContract.ALL_ORIGINS_UNHEALTHY, events::add);
-    house.held = "it has not been looked at yet";
+    house.held = "not verified yet";
     house.origin("disk-1");
     start();
     assertThat(house.check("disk-1").health()).isEqualTo("unknown");
@@ -200,7 +200,7 @@ class OriginHealthTest {
   }
 
   @Test
-  @DisplayName("B1: of an origin that is switched off and on nothing counts that was before")
+  @DisplayName("B1: a re-enabled origin ignores results from its previous deployment")
   void switchedOffAndOn() throws Exception {
     house.origin("disk-1");
     start();
@@ -208,7 +208,7 @@ class OriginHealthTest {
     driver("disk-1").hangOnSmall = frozen;
     enable(false);
     later(100);
-    assertThat(house.state("disk-1").reason()).isEqualTo("it is switched off");
+    assertThat(house.state("disk-1").reason()).isEqualTo("the origin is disabled");
     assertThat(house.state("disk-1").writable()).isFalse();
     drivers.clear();
     enable(true);
@@ -224,7 +224,7 @@ class OriginHealthTest {
   }
 
   @Test
-  @DisplayName("B6: after failures in a row an origin is spared for a moment, and tried when well")
+  @DisplayName("B6: consecutive failures open the breaker until the origin recovers")
   void theBreaker() throws Exception {
     house.origin("disk-1");
     start();
@@ -252,7 +252,7 @@ class OriginHealthTest {
   }
 
   @Test
-  @DisplayName("B6: an origin that dawdles half the time is degraded, though it answers")
+  @DisplayName("B6: an origin is degraded when half of its calls are slow")
   void slowCalls() throws Exception {
     house
         .origin("disk-1")
@@ -265,10 +265,10 @@ class OriginHealthTest {
     }
     assertThat(breaker(health("disk-1"), "read").state()).isEqualTo("open");
     assertThat(house.state("disk-1").health()).isEqualTo("degraded");
-    assertThat(house.state("disk-1").reason()).contains("dawdles at each read");
+    assertThat(house.state("disk-1").reason()).contains("circuit breaker open for read");
     assertThat(health("disk-1").work().slow()).isGreaterThanOrEqualTo(9);
     assertFails(UNAVAILABLE, () -> house.read("disk-1", SHARDS, 0, 0, 10));
-    // Slow bytes are better than none.
+    // A last-resort read bypasses the breaker.
     var name = SHARDS.name(0).path();
     var bytes =
         house.read(
@@ -279,7 +279,7 @@ class OriginHealthTest {
   }
 
   @Test
-  @DisplayName("B6: who places writes turns to a slow origin last, and it takes them then")
+  @DisplayName("B6: a slow origin still accepts writes")
   void slowWrites() throws Exception {
     house
         .origin("disk-1")
@@ -296,7 +296,7 @@ class OriginHealthTest {
   }
 
   @Test
-  @DisplayName("B9: an origin of which nothing comes back is hung, fails fast and recovers on thaw")
+  @DisplayName("B9: a hung origin fails fast and recovers")
   void hung() throws Exception {
     house.origin("disk-1").with("checkTimeoutMillis", 2_000);
     start();
@@ -317,7 +317,7 @@ class OriginHealthTest {
   }
 
   @Test
-  @DisplayName("B6: a listing that fails is tried again, and only where that may help")
+  @DisplayName("B6: a listing is retried after an I/O error")
   void listings() throws Exception {
     house.origin("disk-1");
     start();

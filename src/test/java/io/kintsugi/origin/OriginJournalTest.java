@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Journal files on a real folder (G1).
+/// Tests journal files on a real directory (G1).
 @ExtendWith(VertxExtension.class)
 class OriginJournalTest {
   private static final String DISK = "disk-1";
@@ -61,7 +61,7 @@ class OriginJournalTest {
     return house.ask(APPEND_JOURNAL.at(DISK), request).sizeBytes();
   }
 
-  /// What was written; behind it there is room for more.
+  /// Returns the content without the preallocated zeros.
   private String text(String name) throws Exception {
     var bytes = Files.readString(house.root(DISK).resolve(JournalFileName.DIRECTORY).resolve(name));
     return bytes.replaceAll("\\x00+$", "");
@@ -79,7 +79,7 @@ class OriginJournalTest {
     assertThat(append(FIRST, 4, "two")).isEqualTo(7);
     assertThat(text(FIRST)).isEqualTo("one two");
     refused(FailureCode.CONFLICT, () -> append(FIRST, 3, "x"));
-    // A file on which something went amiss takes no more.
+    // A file accepts no appends after a failure.
     refused(FailureCode.CONFLICT, () -> append(FIRST, 7, "x"));
     assertThat(text(FIRST)).isEqualTo("one two");
     var files = house.ask(LIST_JOURNAL.at(DISK), new ListJournal());
@@ -92,7 +92,7 @@ class OriginJournalTest {
   }
 
   @Test
-  @DisplayName("G1: a record survives a loss of power with the name of its file")
+  @DisplayName("G1: an acknowledged record and its file name survive a power loss")
   void aRecordIsToldOnceItAndItsNameAreFlushed() throws Exception {
     int directories = driver.directoryFlushes.get();
     append(FIRST, 0, "one");
@@ -104,7 +104,7 @@ class OriginJournalTest {
     refused(FailureCode.UNAVAILABLE, () -> append(SECOND, 0, "three"));
   }
 
-  /// Who deletes on a full disk is to be answered: that is how there comes to be room.
+  /// Deletions must still be journaled on a full disk.
   @Test
   void roomForRecordsIsMadeBeforeItIsNeeded() throws Exception {
     var file = house.root(DISK).resolve(JournalFileName.DIRECTORY).resolve(FIRST);
@@ -114,7 +114,7 @@ class OriginJournalTest {
     for (int i = 0; i < 1000; i++) {
       end = append(FIRST, end, "x".repeat(100));
     }
-    assertThat(Files.size(file)).as("still the same room").isEqualTo(made);
+    assertThat(Files.size(file)).as("preallocated size").isEqualTo(made);
     for (int i = 0; i < 1000; i++) {
       end = append(FIRST, end, "x".repeat(100));
     }
@@ -125,7 +125,7 @@ class OriginJournalTest {
     assertThat(Files.size(file.resolveSibling(SECOND))).isEqualTo(29);
   }
 
-  /// Where a flush is the end of a file, as it is of an object.
+  /// Simulates an object store, where a flush completes the file.
   @Test
   void whereFilesDoNotGrowARecordEndsItsFileAndASnapshotIsFlushedOnlyWhenItIsWhole()
       throws Exception {
@@ -172,7 +172,7 @@ class OriginJournalTest {
     refused(FailureCode.STORAGE_ERROR, () -> append(FIRST, 3, "two"));
     driver.onWrite = null;
     refused(FailureCode.CONFLICT, () -> append(FIRST, 3, "two"));
-    // The origin is full for shards; a record still goes where it fits.
+    // An origin that is full for shards still accepts journal records.
     assertThat(append(SECOND, 0, "two")).isEqualTo(3);
   }
 
@@ -196,7 +196,7 @@ class OriginJournalTest {
     assertThat(text(SECOND)).isEqualTo("new");
   }
 
-  /// Its writer had no answer in time, and went on elsewhere.
+  /// Happens when the writer times out and starts a new file.
   @Test
   void aFileThatWasLeftForAnotherIsNotKeptOpen() throws Exception {
     append(FIRST, 0, "left");
@@ -208,7 +208,7 @@ class OriginJournalTest {
     assertThat(text(SECOND)).isEqualTo("new");
   }
 
-  /// An open file takes bytes for as long as anybody likes, also on a disk that was taken away.
+  /// An open file accepts writes even after its disk is unmounted.
   @Test
   void aRecordIsNotAcknowledgedIfAnotherDiskTookThePlaceOfItsOwn() throws Exception {
     append(FIRST, 0, "one");
@@ -218,7 +218,7 @@ class OriginJournalTest {
     refused(FailureCode.UNAVAILABLE, () -> append(FIRST, life, 3, "two"));
   }
 
-  /// The copy bears the same marker, and the file has room there, too.
+  /// The copy has the same marker and the same preallocated file size.
   @Test
   void aFileIsLeftWhenACopyOfItsDiskTookItsPlace() throws Exception {
     append(FIRST, 0, "one");

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// What a copy may take the place of, what is kept of that, and what is shown to nobody (B10).
+/// Tests the preconditions and the quarantine that protect user data during a file sync (B10).
 @ExtendWith(VertxExtension.class)
 class OriginMirrorGuardsTest {
   private static final int BYTES = 4 << 20;
@@ -74,7 +74,7 @@ class OriginMirrorGuardsTest {
   }
 
   @Test
-  @DisplayName("B10: a copy that is not the one that was judged is left as it is")
+  @DisplayName("B10: a target that differs from the expected version is not replaced")
   void aCopyThatIsNotTheOneThatWasJudgedIsLeft() throws Exception {
     start();
     Files.write(path("right"), OriginMirrorTest.random(1, BYTES));
@@ -88,7 +88,7 @@ class OriginMirrorGuardsTest {
   }
 
   @Test
-  @DisplayName("B10: a copy that somebody has open for writing is left to him")
+  @DisplayName("B10: a target that is open for writing is not replaced")
   void whatSomebodyWritesToIsLeft() throws Exception {
     start();
     Files.write(path("right"), OriginMirrorTest.random(1, BYTES));
@@ -106,7 +106,7 @@ class OriginMirrorGuardsTest {
   }
 
   @Test
-  @DisplayName("B10: what gives way is kept aside, where no tree shows it")
+  @DisplayName("B10: replaced content is quarantined and hidden from listings")
   void whatGivesWayIsKeptAside() throws Exception {
     start(path -> path.endsWith("old") ? OriginMirrorTest.tagless(path) : new LocalDriver(path));
     for (var trust : List.of(Trust.SOURCE_ONLY, Trust.RECIPES)) {
@@ -147,7 +147,7 @@ class OriginMirrorGuardsTest {
   }
 
   @Test
-  @DisplayName("B10: what is kept aside is not written over by what had the same size and time")
+  @DisplayName("B10: equal size and time do not overwrite a quarantined file")
   void whatIsKeptAsideStays() throws Exception {
     start(OriginMirrorTest::tagless);
     Files.write(path("right"), OriginMirrorTest.random(1, BYTES));
@@ -174,7 +174,7 @@ class OriginMirrorGuardsTest {
   }
 
   @Test
-  @DisplayName("B10: what is kept aside survives a loss of power before it gives way")
+  @DisplayName("B10: the quarantine copy is durable before the target is replaced")
   void theFolderOfWhatIsKeptAsideLasts() throws Exception {
     var flushed = new ConcurrentLinkedQueue<String>();
     start(path ->
@@ -196,7 +196,7 @@ class OriginMirrorGuardsTest {
   }
 
   @Test
-  @DisplayName("B10: a copy that is missing is made with its folders, below one that is there")
+  @DisplayName("B10: missing directories are created only below the required one")
   void aMissingCopyIsMadeWithItsFolders() throws Exception {
     start();
     Files.write(path("right"), OriginMirrorTest.random(1, BYTES));

@@ -38,7 +38,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Copies of plain files that are brought up to date (B10), over the bus, on folders.
+/// Tests delta sync between local file origins (B10).
 @ExtendWith(VertxExtension.class)
 class OriginMirrorTest {
   private static final int BYTES = 4 << 20;
@@ -78,7 +78,7 @@ class OriginMirrorTest {
     return bytes;
   }
 
-  /// The same with a few bytes more in its first half.
+  /// Inserts 100 bytes at a random position in the first half.
   private static byte[] inserted(byte[] bytes, long seed) {
     int at = new Random(seed).nextInt(bytes.length / 2);
     var more = random(seed, 100);
@@ -100,7 +100,7 @@ class OriginMirrorTest {
   }
 
   @Test
-  @DisplayName("B10: a copy bears the time that it is told to, and its recipe is kept by that")
+  @DisplayName("B10: the target gets the requested modification time and a valid cached index")
   void aCopyBearsTheTimeThatItIsToldTo() throws Exception {
     start();
     var bytes = random(1, BYTES);
@@ -117,13 +117,13 @@ class OriginMirrorTest {
       var again = mirrors.refresh("old", "right", NAME);
       assertThat(again.outcome()).isEqualTo(Outcome.SAME);
       assertThat(again.targetKnown()).isTrue();
-      // Of the same length as what it replaces, which bears the very same time.
+      // The next version gets the same size and modification time.
       Files.write(path("right"), random(3, BYTES));
     }
   }
 
   @Test
-  @DisplayName("B10: an insertion moves a few chunks; what was learnt of both copies is kept")
+  @DisplayName("B10: an insertion transfers few chunks and caches both indexes")
   void anInsertionMovesAFewChunks() throws Exception {
     start();
     var bytes = random(1, BYTES);
@@ -156,7 +156,7 @@ class OriginMirrorTest {
   }
 
   @Test
-  @DisplayName("B10: equal copies are left as they are, also when both are read")
+  @DisplayName("B10: equal files are not rewritten")
   void equalCopiesAreLeftAsTheyAre() throws Exception {
     start();
     Files.write(path("old"), random(1, BYTES));
@@ -170,7 +170,7 @@ class OriginMirrorTest {
 
   @Test
   @DisplayName(
-      "B10: what is missing, short, empty or all different is brought whole, with its reason")
+      "B10: missing, small, empty and unrelated files are copied in full")
   void whatHasNothingInCommonIsBroughtWhole() throws Exception {
     start();
     Files.write(path("right"), random(1, BYTES));
@@ -196,7 +196,7 @@ class OriginMirrorTest {
   }
 
   @Test
-  @DisplayName("B10: a copy that was changed from outside is never taken for what its recipe says")
+  @DisplayName("B10: an external change invalidates the target's cached index")
   void aCopyThatWasChangedFromOutsideIsReadAnew() throws Exception {
     start();
     var bytes = random(1, BYTES);
@@ -214,13 +214,13 @@ class OriginMirrorTest {
     assertEqualNow();
   }
 
-  /// A folder that tells no tags, so that rot can be played.
+  /// Without tags, a test can corrupt a file and keep its fingerprint.
   static StorageDriver tagless(Path path) {
     return new MountedDriver(new MountSettings(path, null));
   }
 
   @Test
-  @DisplayName("B10: a source that rots under its recipe is found out, and spoils no copy")
+  @DisplayName("B10: source corruption is detected and not propagated")
   void aSourceThatRotsIsFoundOut() throws Exception {
     start(path -> path.endsWith("right") ? tagless(path) : new LocalDriver(path));
     var bytes = random(1, BYTES);
@@ -234,13 +234,13 @@ class OriginMirrorTest {
     Files.setLastModifiedTime(path("right"), time);
     assertFails(FailureCode.CORRUPT, () -> mirrors.refresh("old", "right", NAME));
     assertThat(path("old")).doesNotExist();
-    // Whoever calls the source right all the same has it read.
+    // Ignoring the cached index accepts the source's current content.
     mirrors.refresh("old", "right", NAME, Trust.NOTHING);
     assertEqualNow();
   }
 
   @Test
-  @DisplayName("B10: rot that leaves no trace is found where the copy is read, and healed")
+  @DisplayName("B10: silent corruption is found by reading the target, and healed")
   void rotThatLeavesNoTraceIsFoundWhereTheCopyIsRead() throws Exception {
     start(OriginMirrorTest::tagless);
     var bytes = random(1, BYTES);
@@ -260,7 +260,7 @@ class OriginMirrorTest {
   }
 
   @Test
-  @DisplayName("B10: what is called off leaves the old copy whole and nothing beside it")
+  @DisplayName("B10: a cancelled sync leaves the old file and no temporary files")
   void whatIsCalledOffLeavesTheOldCopyWhole() throws Exception {
     start();
     var bytes = random(1, 4 * BYTES);
@@ -268,7 +268,7 @@ class OriginMirrorTest {
     Files.write(path("right"), random(2, 4 * BYTES));
     for (var phase : new String[] {"looking", "reading the source", "writing"}) {
       mirrors.stopAt = phase;
-      // Not so fast that it is done before it hears of that.
+      // Slow enough for the cancellation to arrive first.
       mirrors.bytesPerSecond = 8L * BYTES;
       assertFails(FailureCode.CANCELLED, this::refreshOnceFree);
       awaitAlone();
@@ -280,7 +280,7 @@ class OriginMirrorTest {
     assertEqualNow();
   }
 
-  /// What was called off may take a moment to let go.
+  /// Retries while a cancelled sync still holds the path.
   private void refreshOnceFree() throws Exception {
     for (int i = 0; i < 6000; i++) {
       try {
@@ -293,10 +293,9 @@ class OriginMirrorTest {
       }
       House.await(vertx.timer(10, TimeUnit.MILLISECONDS));
     }
-    throw new AssertionError("it is never let go");
+    throw new AssertionError("The previous sync never released the path");
   }
 
-  /// Until no other name is in the folder.
   private void awaitAlone() throws Exception {
     for (int i = 0; i < 6000; i++) {
       try (var names = Files.list(path("old").getParent())) {
@@ -306,11 +305,11 @@ class OriginMirrorTest {
       }
       House.await(vertx.timer(10, TimeUnit.MILLISECONDS));
     }
-    throw new AssertionError("something stays");
+    throw new AssertionError("A temporary file was not removed");
   }
 
   @Test
-  @DisplayName("B10: one copy is brought up to date once at a time")
+  @DisplayName("B10: only one sync runs per path")
   void oneCopyIsBroughtUpToDateOnceAtATime() throws Exception {
     start();
     Files.write(path("right"), random(1, BYTES));
@@ -330,7 +329,7 @@ class OriginMirrorTest {
   }
 
   @Test
-  @DisplayName("B10: paths that lead out, or to what is the store's own, are refused")
+  @DisplayName("B10: malformed and reserved paths are rejected")
   void pathsThatAreNoPlainFilesAreRefused() throws Exception {
     start();
     for (var name :
@@ -349,7 +348,7 @@ class OriginMirrorTest {
     assertFails(FailureCode.INVALID_REQUEST, () -> mirrors.refresh("old", "old", NAME));
   }
 
-  /// Does something else than it is asked to, where it copies ranges.
+  /// Replaces server-side range copies with a faulty implementation.
   private static final class Miscopying extends ForwardingDriver {
     private final Function<Assembling, Assembling> change;
 
@@ -418,7 +417,7 @@ class OriginMirrorTest {
   }
 
   @Test
-  @DisplayName("B10: what a place copied wrongly is found before it is published")
+  @DisplayName("B10: a faulty server-side copy is detected before publishing")
   void whatAPlaceCopiedWronglyIsFoundBeforeItIsPublished() throws Exception {
     startMiscopying((real, position, length) -> real.copy(Math.max(0, position - 1), length));
     var result = mirrors.refresh("old", "right", NAME);
@@ -428,7 +427,7 @@ class OriginMirrorTest {
   }
 
   @Test
-  @DisplayName("B10: where a place turns out not to copy ranges all of the file is brought")
+  @DisplayName("B10: a failed server-side copy falls back to a full copy")
   void whereAPlaceTurnsOutNotToCopyAllIsBrought() throws Exception {
     startMiscopying((_, _, _) -> {
       throw new DriverException(new DriverError.Io(NAME, "not supported"));
@@ -440,7 +439,7 @@ class OriginMirrorTest {
 
   @Test
   @DisplayName(
-      "B10: a copy that somebody else writes meanwhile is not overwritten on old knowledge")
+      "B10: a target that is modified during the sync is not overwritten")
   void aCopyThatSomebodyElseWritesMeanwhileIsNotOverwritten() throws Exception {
     var other = random(9, 1000);
     startMiscopying((real, position, length) -> {
@@ -457,7 +456,7 @@ class OriginMirrorTest {
   }
 
   @Test
-  @DisplayName("B10: what earlier lives left unfinished is swept away once it is old")
+  @DisplayName("B10: old temporary files are swept")
   void whatEarlierLivesLeftIsSweptAway() throws Exception {
     start();
     var stale = path("old").resolveSibling(".kintsugi-0000000000000001.part");

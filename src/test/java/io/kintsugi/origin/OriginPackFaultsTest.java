@@ -27,8 +27,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// A disk that fails, fills, hangs or goes away while a pack is written: what is acknowledged is
-/// there, and nothing is acknowledged that is not (F2; T16).
+/// Tests that only durable records are acknowledged when a disk fails, fills, hangs or disappears
+/// during a pack write (F2, T16).
 @ExtendWith(VertxExtension.class)
 class OriginPackFaultsTest {
   private static final DriverError BROKEN = new DriverError.Io("x", "Input/output error");
@@ -45,7 +45,6 @@ class OriginPackFaultsTest {
     deployment = house.origin("disk-1").start(_ -> driver);
   }
 
-  /// Of what hangs there nobody waits for long.
   private void startImpatient() throws Exception {
     house.stop(deployment);
     deployment = house.with("operationTimeoutMillis", 3_000).start(_ -> driver);
@@ -129,7 +128,7 @@ class OriginPackFaultsTest {
     assertThat(bytes(after)).isEqualTo(small(2).packed(0));
   }
 
-  /// Else each time that an origin hangs would cost the process an open file.
+  /// Otherwise every hang would leak a file descriptor.
   @Test
   void aPackThatNoThreadCameToWriteToIsClosed() throws Exception {
     house.with("threads", 1);

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Shards read out of packs, at the offsets that they would have in files of their own (F2, F6).
+/// Tests that packed shards read like standalone files (F2, F6).
 @ExtendWith(VertxExtension.class)
 class OriginPackReadTest {
   private static final ShardFiles SMALL = OriginPacksTest.small(1);
@@ -93,7 +93,7 @@ class OriginPackReadTest {
 
   @Test
   @DisplayName(
-      "B4: packs that were open when a server was restarted are opened anew without a word")
+      "B4: packs are reopened transparently after a server restart")
   void packsOfABrokenConnectionAreOpenedAnewAtOnce() throws Exception {
     read(SMALL, 0, small, 0, 10);
     driver.breakOpenFiles();

@@ -46,11 +46,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Damage done to a pack, and how deep one must look to find it (A3, A6). Each depth has damage
-/// that it finds and the lesser one must miss, and neighbours of what is damaged stay healthy.
+/// Tests which verification depth detects which damage in a pack, and that neighboring records stay
+/// healthy (A3, A6).
 @ExtendWith(VertxExtension.class)
 class OriginPackVerifyTest {
-  /// Small ones, with a few among them whose shards have several blocks.
+  /// Mostly small shards, plus a few with several blocks.
   private static final int COUNT = 120;
 
   private static final int LARGE_EVERY = 20;
@@ -112,17 +112,17 @@ class OriginPackVerifyTest {
   }
 
   @Test
-  @DisplayName("G1: who lost every row is told whose shards a pack holds")
+  @DisplayName("G1: a pack's shards can be listed without the catalog")
   void aPackTellsWhoseShardsItHolds() throws Exception {
     var all = IntStream.range(0, COUNT).mapToObj(this::told).toList();
     assertThat(walk()).isEqualTo(all);
     flip(VICTIM, 20);
     assertThat(walk())
-        .as("one damaged header hides none but its own")
+        .as("a damaged header hides only its own record")
         .isEqualTo(all.stream().filter(shard -> !shard.equals(told(VICTIM))).toList());
     int end = (int) places.get(100).offset() + 200;
     Files.write(pack(), Arrays.copyOf(sound, end));
-    assertThat(walk()).as("one that was cut short is none").isEqualTo(all.subList(0, 100));
+    assertThat(walk()).as("a truncated record is omitted").isEqualTo(all.subList(0, 100));
     Files.write(pack(), new byte[0]);
     assertThat(walk()).isEmpty();
   }
@@ -160,7 +160,7 @@ class OriginPackVerifyTest {
       assertThat(told.findings().getLast().sizeBytes()).isZero();
     }
     assertThat(look(QUICK).findings().getFirst().detail())
-        .isEqualTo("the pack ends before it does, at " + (end - 10) + " of " + packName());
+        .isEqualTo("the pack is truncated, at " + (end - 10) + " of " + packName());
     assertThat(verify(100, QUICK).evidence()).isEqualTo(CORRUPT);
     assertThat(verify(99, QUICK).evidence()).isEqualTo(HEALTHY);
   }
@@ -219,7 +219,7 @@ class OriginPackVerifyTest {
       assertThat(told.findings()).hasSize(1);
       var finding = told.findings().getFirst();
       assertThat(finding.evidence()).isEqualTo(CORRUPT);
-      assertThat(finding.detail()).contains("its footer is not the one that was committed");
+      assertThat(finding.detail()).contains("the footer differs from the committed one");
       assertThat(finding.manifestOnly()).isEqualTo(depth != NORMAL);
     }
   }
@@ -270,7 +270,7 @@ class OriginPackVerifyTest {
           .containsOnly(MISSING);
       assertThat(verify(VICTIM, depth).evidence()).isEqualTo(MISSING);
     }
-    assertThat(look(QUICK).findings().getFirst().detail()).isEqualTo("no pack " + packName());
+    assertThat(look(QUICK).findings().getFirst().detail()).isEqualTo("pack not found: " + packName());
     Files.delete(house.root("disk-1").resolve(OriginMarker.FILE_NAME));
     var told = look(DEEP);
     assertThat(told.markerVerified()).isFalse();
@@ -353,7 +353,7 @@ class OriginPackVerifyTest {
     for (var depth : Depth.values()) {
       var evidence = wanted.get(depth);
       var findings = look(depth).findings();
-      assertThat(verify(VICTIM, depth).evidence()).as("%s alone", depth).isEqualTo(evidence);
+      assertThat(verify(VICTIM, depth).evidence()).as("%s of a single shard", depth).isEqualTo(evidence);
       if (evidence == HEALTHY) {
         assertThat(findings).as("%s", depth).isEmpty();
       } else {

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Small shards written into packs, many of them with one flush.
+/// Tests writing small shards to packs with shared flushes.
 @ExtendWith(VertxExtension.class)
 class OriginPacksTest {
   private static final ErasureGeometry COPIES = new ErasureGeometry(1, 2);
@@ -203,7 +203,7 @@ class OriginPacksTest {
     var first = house.packed("disk-1", small(1), 0);
     house.sessions.lost = true;
     House.await(house.vertx.timer(100));
-    assertThat(driver.closed).as("while nobody looks").hasValue(0);
+    assertThat(driver.closed).as("before the listing").hasValue(0);
     assertThat(house.packs("disk-1")).extracting(Pack::open).containsExactly(false);
     settle();
     await().untilAsserted(() -> assertThat(driver.closed).hasValue(1));
@@ -293,7 +293,7 @@ class OriginPacksTest {
     return house.on(() -> Future.succeededFuture(house.beginRecords("disk-1", records)));
   }
 
-  /// Everything asked so far has reached the origin.
+  /// Waits until all earlier requests have reached the origin.
   private void settle() throws Exception {
     house.packs("disk-1");
     house.check("disk-1");

@@ -46,7 +46,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Origins that come, change and go while their verticle runs (B1, B8, C3, C5, C6).
+/// Tests adding, changing, draining and removing origins at runtime (B1, B8, C3, C5, C6).
 @ExtendWith(VertxExtension.class)
 class OriginRegistryTest {
   private static final OriginChange NOTHING =
@@ -149,21 +149,21 @@ class OriginRegistryTest {
     assertFails(
         INVALID_REQUEST,
         () -> create(OriginDefinition.of("disk-9", "local", Map.of("path", "mnt/disk"))),
-        "must begin with /");
+        "must be absolute");
     Files.createDirectories(house.root("disk-3").resolve("holiday"));
     assertFails(CONFLICT, () -> create(local("disk-3")), "does not know");
-    assertFails(INVALID_REQUEST, () -> create(local("Disk 4")), "id must be");
+    assertFails(INVALID_REQUEST, () -> create(local("Disk 4")), "Invalid origin id");
     assertFails(
         INVALID_REQUEST, () -> create(OriginDefinition.of("d", "local", Map.of())), "path is");
     assertFails(
         INVALID_REQUEST,
         () -> create(OriginDefinition.of("d", "tape", Map.of())),
-        "'tape' is not known",
+        "unknown kind 'tape'",
         "sftp");
     assertFails(
         INVALID_REQUEST,
         () -> create(OriginDefinition.of("d", "local", Map.of("path", "/x", "bucket", "b"))),
-        "'bucket' is no setting of kind local");
+        "unknown setting 'bucket' for kind local");
     assertFails(
         INVALID_REQUEST,
         () ->
@@ -178,11 +178,11 @@ class OriginRegistryTest {
   }
 
   @Test
-  @DisplayName("B11: the configuration puts no new origin into another")
+  @DisplayName("B11: a new origin nested in another fails startup")
   void theConfigurationPutsNoneIntoAnother() throws Exception {
     house.stop(house.origin("disk-1").start());
     house.origin("inner", "path", house.root("disk-1").resolve("more").toString());
-    assertThatThrownBy(house::start).hasMessageContainingAll("inner", "disk-1", "place of its own");
+    assertThatThrownBy(house::start).hasMessageContainingAll("inner", "disk-1", "separate location");
   }
 
   @Test
@@ -199,7 +199,7 @@ class OriginRegistryTest {
         "disk-1",
         new OriginChange(null, null, null, null, null, true, null, null, null, null, null, null));
     assertThat(house.state("disk-1").writable()).isTrue();
-    assertFails(NOT_FOUND, () -> change("nobody", NOTHING), "nobody");
+    assertFails(NOT_FOUND, () -> change("unknown-id", NOTHING), "unknown-id");
   }
 
   @Test
@@ -220,7 +220,7 @@ class OriginRegistryTest {
   }
 
   @Test
-  @DisplayName("C6: a drained origin takes nothing more, and goes once nothing is left on it")
+  @DisplayName("C6: a draining origin accepts no writes and can be removed once empty")
   void anOriginIsDrainedAndRemovedForEver() throws Exception {
     house.origin("disk-1").origin("disk-2").start();
     house.registry.usages.put("disk-2", new Usage(300, 0, 3));
@@ -252,7 +252,7 @@ class OriginRegistryTest {
   }
 
   @Test
-  @DisplayName("B1: an origin that was taken out of the configuration can still be let go")
+  @DisplayName("B1: an origin that is no longer configured can be removed")
   void whatNoConfigurationNamesIsRemoved() throws Exception {
     var dead = new OriginRow("disk-9", "local", "/dead", "ready", "9".repeat(16), House.CREATED);
     house.rows.put("disk-9", dead);
@@ -322,7 +322,7 @@ class OriginRegistryTest {
   }
 
   @Test
-  @DisplayName("C3: with fewer healthy origins than min_healthy_backends nothing is written")
+  @DisplayName("C3: writes are rejected below min_healthy_backends")
   void tooFewHealthyOriginsRefuseWrites() throws Exception {
     house.origin("disk-1").origin("disk-2").start();
     var pool = house.ask(OriginRegistryContract.CHANGE_POOL, pool(null, null, 3));
@@ -338,7 +338,7 @@ class OriginRegistryTest {
   }
 
   @Test
-  @DisplayName("C3: health_check_interval holds at once, and for origins that come later")
+  @DisplayName("C3: health_check_interval applies immediately and to new origins")
   void theIntervalOfProbesHoldsAtOnce() throws Exception {
     house.origin("disk-1").start();
     var pool =
@@ -351,7 +351,7 @@ class OriginRegistryTest {
     awaitProbes("disk-2");
   }
 
-  /// At the usual pace they would take minutes.
+  /// At the default interval, four probes would take minutes.
   private void awaitProbes(String id) throws Exception {
     long begin = probes(id);
     await()
@@ -387,7 +387,7 @@ class OriginRegistryTest {
   }
 
   @Test
-  @DisplayName("C2: what an origin is asked to do is counted live")
+  @DisplayName("C2: reads and writes are counted per origin")
   void workIsCounted() throws Exception {
     house.origin("disk-1").start();
     var shards = ShardFiles.of(ShardFiles.writeId(1));
@@ -416,7 +416,7 @@ class OriginRegistryTest {
   }
 
   @Test
-  @DisplayName("B9: credentials are wrapped, and never told")
+  @DisplayName("B9: credentials are encrypted and never printed")
   void credentialsAreWrappedAndNeverTold() {
     var wrapping = new CredentialCipher(io.kintsugi.format.KeyRing.of(ShardFiles.KEY));
     var secrets = new OriginCredentials(Map.of("password", "correct horse"));

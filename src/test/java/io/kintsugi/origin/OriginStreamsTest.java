@@ -35,7 +35,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Shards on their way to an origin and back (B9, F2), also where it hangs (T16).
+/// Tests streaming shards to and from an origin (B9, F2), including hung origins (T16).
 @ExtendWith(VertxExtension.class)
 class OriginStreamsTest {
   private static final ShardFiles SHARDS = ShardFiles.of(ShardFiles.writeId(1));
@@ -103,7 +103,7 @@ class OriginStreamsTest {
     assertThat(house.path(SHARDS, 0, "disk-1")).hasBinaryContent(bytes);
   }
 
-  /// After a failed flush nothing is known of what came before it, however well the last one goes.
+  /// A later successful flush does not recover the data of a failed one.
   @Test
   void aFlushThatFailsOnTheWaySpoilsTheShard() throws Exception {
     var driver = new FaultyDriver(house.root("disk-1"));
@@ -119,8 +119,7 @@ class OriginStreamsTest {
     assertThat(driver.onFileFlush).isEmpty();
   }
 
-  /// Whose name was made before a flush of the folder that failed may have lost it with that one:
-  /// the next flush knows nothing of it any more.
+  /// A later successful sync does not recover the directory entries of a failed one.
   @Test
   void aFolderFlushThatFailsSpoilsAllNamesThatWereMadeBeforeIt() throws Exception {
     var driver = new FaultyDriver(house.root("disk-1"));
@@ -136,7 +135,7 @@ class OriginStreamsTest {
       return Future.succeededFuture(true);
     });
     await().until(() -> driver.fileFlushes.get() == 2 && driver.directoryFlushes.get() > before);
-    // Whoever has flushed his file asks for his folder on the context, in turn.
+    // Let both writers request their directory sync.
     house.on(() -> Future.succeededFuture(true));
     held.countDown();
     assertThat(writes).allSatisfy(write -> assertFails(UNAVAILABLE, () -> house.on(() -> write)));
@@ -144,7 +143,7 @@ class OriginStreamsTest {
     house.write("disk-1", SHARDS, 2);
   }
 
-  /// What lies in a leaf is lost with the leaf's own name.
+  /// Files are lost if their partition's own directory entry is not durable.
   @Test
   void aLeafThatIsMadeAnewIsFlushedWithItsNameAgain() throws Exception {
     var root = house.root("disk-1");
@@ -156,12 +155,12 @@ class OriginStreamsTest {
     house.check("disk-1");
     await().until(() -> driver.directoryFlushes.get() == before + 1);
     house.write("disk-1", SHARDS, 0);
-    assertThat(driver.directoryFlushes.get()).as("leaf, and objects").isEqualTo(before + 3);
+    assertThat(driver.directoryFlushes.get()).as("partition and objects directory").isEqualTo(before + 3);
     house.write("disk-1", SHARDS, 1);
     assertThat(driver.directoryFlushes.get()).as("leaf").isEqualTo(before + 4);
   }
 
-  /// Its folder is there as well, for all disks of a store look alike.
+  /// The new disk has the same partition directory.
   @Test
   void aShardIsNotAcknowledgedIfAnotherDiskTookThePlaceOfItsOwn() throws Exception {
     var root = house.root("disk-1");
@@ -179,8 +178,8 @@ class OriginStreamsTest {
     assertFails(UNAVAILABLE, () -> house.write("disk-1", SHARDS, 0));
   }
 
-  /// As when somebody moves an origin to a larger disk while the node runs: the new one bears the
-  /// same marker, and was looked at while the shard was on its way to the old one.
+  /// Simulates a live migration: the clone has the same marker and is probed while the shard is
+  /// written to the old disk.
   @Test
   void aShardIsNotAcknowledgedIfACopyOfItsDiskTookItsPlaceAndIsKnownAlready() throws Exception {
     var root = house.root("disk-1");
@@ -271,7 +270,7 @@ class OriginStreamsTest {
     assertFails(UNAVAILABLE, UNAVAILABLE, () -> house.read("disk-1", SHARDS, 0, 0, 10));
     assertThat(house.read("disk-2", SHARDS, 0, 0, 10)).hasSize(10);
     assertThat(house.check("disk-1").health()).isEqualTo("unhealthy");
-    assertThat(house.check("disk-1").reason()).contains("2 operations hang");
+    assertThat(house.check("disk-1").reason()).contains("2 operations are hung");
 
     hung.hangOnRead = null;
     latch.countDown();
@@ -279,7 +278,7 @@ class OriginStreamsTest {
     assertThat(house.read("disk-1", SHARDS, 0, 0, 10)).hasSize(10);
   }
 
-  /// Hedges end many reads half-way, and so do clients that go away (B3).
+  /// Hedged reads and client disconnects cancel many reads (B3).
   @Test
   void whoeverStopsReadingSpeaksNoIllOfTheOrigin() throws Exception {
     var driver = new FaultyDriver(house.root("disk-1"));
@@ -292,7 +291,7 @@ class OriginStreamsTest {
       var source = house.reading("disk-1", SHARDS, 0, length);
       driver.awaitHanging();
       house.cancel(source);
-      // The origin has heard of it by the time that it answers this.
+      // This round trip ensures that the cancellation has arrived.
       house.ask(
           OriginContract.LIST_LEAVES.at("disk-1"), new ListLeaves(house.incarnation("disk-1")));
       driver.hangOnRead = null;

@@ -40,9 +40,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Damage done to files on a disk, and how deep one must look to find it (A3, A6). Each depth has
-/// damage that it finds and the lesser one must miss (T2 to T4). T16: errors and hangs of the disk
-/// are no damage.
+/// Tests which verification depth detects which damage to shard files (A3, A6, T2 to T4), and that
+/// disk errors and hangs are not reported as damage (T16).
 @ExtendWith(VertxExtension.class)
 class OriginVerifyTest {
   private static final ShardFiles SHARDS = ShardFiles.of(ShardFiles.writeId(1));
@@ -182,19 +181,19 @@ class OriginVerifyTest {
     driver.onRead = null;
     house.checkUntil("disk-1", "healthy");
     assertThat(look(DEEP).evidence()).isEqualTo(HEALTHY);
-    assertThat(house.damages).as("nothing could be read").isEmpty();
+    assertThat(house.damages).as("a disk-wide error is not damage").isEmpty();
   }
 
   @Test
-  @DisplayName("T16: what a disk cannot give of one shard alone is told, and its origin stays well")
+  @DisplayName("T16: a bad sector is reported for its shard and the origin stays healthy")
   void aBadSectorIsOfTheShardAlone() throws Exception {
     driver.badSpot = 9000;
-    assertThat(look(NORMAL).evidence()).as("it is not read").isEqualTo(HEALTHY);
+    assertThat(look(NORMAL).evidence()).as("NORMAL does not read the bad sector").isEqualTo(HEALTHY);
     assertThat(house.damages).isEmpty();
     for (var depth : List.of(DEEP, FORENSIC)) {
       var found = look(depth);
       assertThat(found.evidence()).isEqualTo(UNREACHABLE);
-      assertThat(found.detail()).contains("alone cannot be read");
+      assertThat(found.detail()).contains("suspected bad sector");
     }
     await().untilAsserted(() -> assertThat(house.damages).hasSize(2));
     var told = house.damages.getFirst();
@@ -204,7 +203,7 @@ class OriginVerifyTest {
   }
 
   @Test
-  @DisplayName("T16: who may open no more files (EMFILE) knows of no damage and of no ill origin")
+  @DisplayName("T16: EMFILE is not damage and does not make the origin unhealthy")
   void tooManyOpenFilesSayNothingOfAShardNorOfItsOrigin() throws Exception {
     driver.onRead = new DriverError.TooManyFiles("x");
     for (var depth : List.of(NORMAL, DEEP, FORENSIC)) {
@@ -216,7 +215,7 @@ class OriginVerifyTest {
     assertThat(starved.marker()).isEqualTo("ours");
     assertThat(starved.writable()).isTrue();
     Files.delete(file());
-    assertThat(look(QUICK).evidence()).as("gone, but whose disk is it?").isEqualTo(UNREACHABLE);
+    assertThat(look(QUICK).evidence()).as("the marker cannot be verified").isEqualTo(UNREACHABLE);
     driver.onRead = null;
     var well = house.checkUntil("disk-1", "healthy");
     assertThat(well.health()).isEqualTo("healthy");
@@ -225,11 +224,11 @@ class OriginVerifyTest {
   }
 
   @Test
-  @DisplayName("T16: a write that may open no file (EMFILE) is refused, and its origin asked again")
+  @DisplayName("T16: EMFILE fails a write but the origin stays writable")
   void aWriteThatMayOpenNoFileLeavesItsOriginWell() throws Exception {
     driver.onWrite = new DriverError.TooManyFiles("x");
     OriginVerticleTest.assertFails(UNAVAILABLE, () -> house.write("disk-1", OTHERS, 0));
-    // A probe may have found it well since.
+    // A probe may already have restored its health.
     await()
         .untilAsserted(
             () -> assertThat(house.changes).extracting(OriginState::health).contains("degraded"));

@@ -34,8 +34,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// The origins deployed alone, their neighbours played over the bus (B1, B4, B9, F13). T11: a disk
-/// that is empty, another one in its place, one that takes no writes.
+/// Tests origin initialization, replacement and placement (B1, B4, B9, F13), including blank,
+/// swapped and read-only disks (T11).
 @ExtendWith(VertxExtension.class)
 class OriginVerticleTest {
   private static final ShardFiles SHARDS = ShardFiles.of(ShardFiles.writeId(1));
@@ -95,7 +95,7 @@ class OriginVerticleTest {
     assertThat(Files.readAllBytes(marker)).isEqualTo(whole);
   }
 
-  /// Who wrote it may have died before it was flushed.
+  /// The process that wrote it may have crashed before flushing.
   @Test
   void aMarkerIsFlushedBeforeItsOriginIsReady() throws Exception {
     house.stop(house.origin("disk-1").start());
@@ -182,7 +182,7 @@ class OriginVerticleTest {
     assertThatThrownBy(() -> house.start()).hasMessageContaining("cluster key");
     house.with("keyFile", directory.resolve("cluster.key").toString());
     house.refuseSaves = true;
-    assertThatThrownBy(() -> house.start()).hasMessageContaining("not what it was");
+    assertThatThrownBy(() -> house.start()).hasMessageContaining("changed concurrently");
   }
 
   @Test
@@ -260,7 +260,7 @@ class OriginVerticleTest {
             KintsugiException.class,
             failure -> {
               assertThat(failure.code()).isEqualTo(CONFLICT);
-              assertThat(failure.detail("hint")).contains("empty folder");
+              assertThat(failure.detail("hint")).contains("empty directory");
             });
   }
 

@@ -21,14 +21,14 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Whatever fails at whatever step: a record that was acknowledged survives a loss of power right
-/// then, byte for byte (F2).
+/// Checks that every acknowledged record survives an immediate power loss, whichever I/O step fails
+/// (F2).
 @ExtendWith(VertxExtension.class)
 class PackDurabilityProperties {
   private static final int REQUESTS = 40;
   private static final int NO_LAST_STEP = Integer.MAX_VALUE;
 
-  /// A disk that fails now and then is turned to again at once, or hardly anything would be tried.
+  /// With a cooldown, a flaky disk would receive almost no writes.
   private static final JsonObject FORGIVING =
       new JsonObject().put("local", new JsonObject().put("calmMillis", 1).put("calmMaxMillis", 1));
 
@@ -41,7 +41,7 @@ class PackDurabilityProperties {
   void whatIsAcknowledgedSurvivesThoughWritesAndFlushesFailNowAndThen(long seed, Vertx vertx)
       throws Exception {
     var random = new Random(seed);
-    // One of its own: its threads would draw in another order each time.
+    // The driver needs its own generator, because thread order varies between runs.
     var driver = unreliable(new Random(seed), 0.15, NO_LAST_STEP);
     var house = started(vertx, driver);
     tryAll(house, driver, random);
@@ -58,7 +58,7 @@ class PackDurabilityProperties {
     var house = started(vertx, driver);
     tryAll(house, driver, random);
     assertThat(failed).isPositive();
-    // Make, flush two folders, write, flush; what waits is written in one go or a few.
+    // The first record needs five steps: create, two directory syncs, write and flush.
     if (lastStep < 5) {
       assertThat(acknowledged).isZero();
     } else if (lastStep >= 10) {
@@ -71,12 +71,12 @@ class PackDurabilityProperties {
         new LocalDriver(directory.resolve("disk-1")), random, failureShare, lastStep);
   }
 
-  /// Enrolment flushes folders too, and must not fail.
+  /// Initialization also syncs directories and must not fail.
   private int stepsOfAStart() throws Exception {
     var driver =
         new UnreliableDriver(
             new LocalDriver(directory.resolve("other/disk-1")), new Random(0), 0, NO_LAST_STEP);
-    // Whoever keeps rows for one house would answer another's questions on the same bus.
+    // Two fake catalogs on one bus would handle each other's requests.
     var apart = Vertx.vertx();
     try {
       var house = new House(apart, Files.createDirectory(directory.resolve("other")));

@@ -29,7 +29,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 
-/// The catalog as far as it keeps definitions and drains, played.
+/// An in-memory fake of the catalog's origin definitions, drains, policies and health overrides.
 final class PlayedRegistry {
   final Map<String, DefinitionRow> definitions = new ConcurrentHashMap<>();
   final Map<String, Drain> drains = new ConcurrentHashMap<>();

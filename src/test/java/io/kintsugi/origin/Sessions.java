@@ -11,14 +11,14 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/// Write sessions, as the catalog gives them.
+/// An in-memory fake of the catalog's write sessions.
 final class Sessions {
   final List<String> opened = new CopyOnWriteArrayList<>();
   final List<String> closed = new CopyOnWriteArrayList<>();
   volatile long leaseMillis = 30_000;
   volatile boolean refuse;
 
-  /// Every session counts as closed by somebody else from now on.
+  /// Makes every renewal fail.
   volatile boolean lost;
 
   void answer(MessageBus bus) {
@@ -34,7 +34,7 @@ final class Sessions {
 
   private Future<Session> open() {
     if (refuse) {
-      return Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, "no catalog now"));
+      return Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, "Catalog unavailable"));
     }
     var id = HexFormat.of().toHexDigits(0xabcdef0000000000L + opened.size());
     opened.add(id);
@@ -43,7 +43,7 @@ final class Sessions {
 
   private Future<Session> renew(String id) {
     return lost
-        ? Future.failedFuture(KintsugiException.of(FailureCode.CONFLICT, "closed by somebody"))
+        ? Future.failedFuture(KintsugiException.of(FailureCode.CONFLICT, "Session is closed"))
         : Future.succeededFuture(new Session(id, leaseMillis));
   }
 }

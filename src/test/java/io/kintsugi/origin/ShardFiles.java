@@ -20,7 +20,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 
-/// Shards as bytes. What they code does not matter to an origin, so the payloads are noise.
+/// Generates well-formed shard files with random payloads, since origins never decode them.
 public record ShardFiles(WriteId writeId, List<byte[]> files) {
   static final ClusterKey KEY = ClusterKey.parse("ab".repeat(32));
   static final ClusterKey OTHER_KEY = ClusterKey.parse("cd".repeat(32));
@@ -109,7 +109,7 @@ public record ShardFiles(WriteId writeId, List<byte[]> files) {
     return files.get(index).clone();
   }
 
-  /// The shard as it lies in a pack.
+  /// Returns the shard as a pack record.
   public byte[] packed(int index) {
     var file = files.get(index);
     var record = new byte[file.length - PackRecord.GAP_BYTES];
@@ -123,7 +123,6 @@ public record ShardFiles(WriteId writeId, List<byte[]> files) {
     return new ShardRecord(name(index).path(), InlineBytes.of(packed(index)));
   }
 
-  /// Of its footer, as the catalog has it.
   String footerSha256(int index) {
     var file = files.get(index);
     var header = ((ShardHeader.Decoded.Ok) ShardHeader.decode(file, 0)).header();

@@ -10,10 +10,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 
-/// A place whose writes fail now and then, or all from some step on as if the power had gone, and
-/// that knows what would be left after a loss of power: nothing but what a flush that succeeded
-/// covers. What a failed flush should have written is lost though later flushes succeed, as with a
-/// real disk.
+/// A driver that fails randomly, or permanently after a given step, and models what survives a
+/// power loss. Only successfully flushed data is durable; the data of a failed flush is lost even
+/// if later flushes succeed.
 final class UnreliableDriver extends ForwardingDriver {
   private final Random random;
   private final double failureShare;
@@ -23,7 +22,6 @@ final class UnreliableDriver extends ForwardingDriver {
   private boolean directoryMade;
   private boolean directoryKept;
 
-  /// One pack: what was written since the last flush, and what would survive.
   private static final class Image {
     private final Map<Long, byte[]> pending = new HashMap<>();
     private final Map<Long, byte[]> kept = new HashMap<>();
@@ -37,7 +35,7 @@ final class UnreliableDriver extends ForwardingDriver {
     this.lastStep = lastStep;
   }
 
-  /// Whether these bytes would be found there after a loss of power.
+  /// Returns whether these bytes would survive a power loss.
   synchronized boolean survives(String pack, long offset, byte[] bytes) {
     var image = packs.get(pack);
     if (image == null || !image.nameKept || !directoryKept) {
@@ -111,7 +109,6 @@ final class UnreliableDriver extends ForwardingDriver {
     }
   }
 
-  /// How many steps there were.
   synchronized int steps() {
     return steps;
   }

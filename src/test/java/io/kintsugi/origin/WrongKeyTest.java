@@ -18,8 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Markers that the cluster key does not verify: one of them is damaged, all of them mean that the
-/// key is wrong.
+/// Tests that a damaged marker is distinguished from a wrong cluster key.
 @ExtendWith(VertxExtension.class)
 class WrongKeyTest {
   @TempDir Path directory;

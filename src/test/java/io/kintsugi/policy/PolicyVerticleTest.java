@@ -42,7 +42,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/// The policies alone, the catalog played over the bus (A1, A8, F13).
+/// Tests the policy verticle with a fake catalog on the bus (A1, A8, F13).
 @Timeout(60)
 class PolicyVerticleTest {
   private static final ChangeScanPolicy NOTHING =
@@ -81,7 +81,7 @@ class PolicyVerticleTest {
     }
     var old = rows.get(request.name());
     if ((old == null ? 0 : old.version()) != request.replaces()) {
-      return Future.failedFuture(KintsugiException.of(FailureCode.CONFLICT, "the row moved on"));
+      return Future.failedFuture(KintsugiException.of(FailureCode.CONFLICT, "version conflict"));
     }
     var row = new PolicyRow(request.name(), request.json(), request.replaces() + 1);
     rows.put(request.name(), row);
@@ -114,7 +114,7 @@ class PolicyVerticleTest {
   }
 
   @Test
-  @DisplayName("A8: a new catalog gets the defaults, saved and told to everybody")
+  @DisplayName("A8: defaults are saved to a new catalog and published")
   void defaultsAreSavedAndTold() throws InterruptedException {
     deploy();
     var policies = now();
@@ -128,7 +128,7 @@ class PolicyVerticleTest {
   }
 
   @Test
-  @DisplayName("A8: a change keeps what it does not name, counts, and is told at once")
+  @DisplayName("A8: a partial update keeps other fields, increments the version and is published")
   void aChangeKeepsTheRest() throws InterruptedException {
     deploy();
     published.poll(30, TimeUnit.SECONDS);
@@ -141,7 +141,7 @@ class PolicyVerticleTest {
   }
 
   @Test
-  @DisplayName("A8: what was changed is there after a restart")
+  @DisplayName("A8: changes survive a restart")
   void changesSurviveARestart() {
     var id = deploy();
     ask(PolicyContract.CHANGE_SCAN_POLICY, interval(null, 43_200_000));
@@ -196,7 +196,7 @@ class PolicyVerticleTest {
   }
 
   @Test
-  @DisplayName("A1: start on a running system applies what is given and keeps started_at")
+  @DisplayName("A1: starting a running system applies the settings and keeps started_at")
   void startOnARunningSystemKeepsItsBeginning() {
     deploy();
     var before = now();
@@ -209,7 +209,7 @@ class PolicyVerticleTest {
   }
 
   @Test
-  @DisplayName("A1: stop stops, start begins anew")
+  @DisplayName("A1: the system can be stopped and restarted")
   void stopAndStart() {
     deploy();
     var first = now().system();
@@ -225,7 +225,7 @@ class PolicyVerticleTest {
   @Test
   void whatCouldNotBeSavedIsNotApplied() {
     deploy();
-    saving = KintsugiException.of(FailureCode.UNAVAILABLE, "the database is away");
+    saving = KintsugiException.of(FailureCode.UNAVAILABLE, "database unavailable");
     var failure = refused(PolicyContract.CHANGE_SCAN_POLICY, interval(null, 43_200_000));
     assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
     saving = null;

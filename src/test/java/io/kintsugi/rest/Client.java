@@ -14,7 +14,7 @@ import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
-/// A program that calls the edge.
+/// Blocking HTTP client for REST tests.
 public final class Client implements AutoCloseable {
   private final HttpClient http;
   private final int port;
@@ -28,14 +28,13 @@ public final class Client implements AutoCloseable {
     http = HttpClient.newBuilder().version(version).build();
   }
 
-  /// Speaks HTTP/2, to which its first request leads over.
+  /// Returns a client whose connection has been upgraded to HTTP/2.
   public static Client http2(int port) {
     var client = new Client(port, HttpClient.Version.HTTP_2);
     client.get("/livez");
     return client;
   }
 
-  /// What came back.
   public record Answer(int status, HttpResponse<String> response) {
     public JsonObject json() {
       return new JsonObject(response.body());
@@ -76,12 +75,11 @@ public final class Client implements AutoCloseable {
     }
   }
 
-  /// Sends bytes as they are and reads until the other side closes.
+  /// Sends a raw request and reads until the server closes the connection.
   String raw(String request) {
     return raw("127.0.0.1", request);
   }
 
-  /// @param address an IP address of this machine
   String raw(String address, String request) {
     try (var socket = new Socket(InetAddress.ofLiteral(address), port)) {
       socket.getOutputStream().write(request.getBytes(StandardCharsets.UTF_8));

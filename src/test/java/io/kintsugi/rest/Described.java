@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// The OpenAPI document, and whether an answer is as it says.
+/// Validates responses against the OpenAPI document.
 public final class Described {
   private final JsonObject document;
 
@@ -17,7 +17,7 @@ public final class Described {
     this.document = document;
   }
 
-  /// `GET /path` of every operation.
+  /// Returns all operations in the form `GET /path`.
   Set<String> operations() {
     var operations = new LinkedHashSet<String>();
     var paths = document.getJsonObject("paths");

@@ -103,7 +103,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// Plays everybody the edge asks, with the seed's figures; each can be made to fail or fall silent.
+/// Stubs the bus calls of the REST gateway with canned responses. Tests can inspect requests,
+/// override responses and make calls fail or hang.
 public final class Neighbours {
   static final Instant AT = Instant.parse("2024-01-15T10:30:00.250Z");
   public static final OriginState DISK = origin("disk-1", "healthy", "ours");
@@ -158,7 +159,7 @@ public final class Neighbours {
 
   public <Q extends Record> Q asked(RpcMethod<Q, ?> call) {
     return call.requestType()
-        .cast(Objects.requireNonNull(asked.get(call.address()), call.address() + " not asked"));
+        .cast(Objects.requireNonNull(asked.get(call.address()), call.address() + " was not called"));
   }
 
   public boolean wasAsked(RpcMethod<?, ?> call) {
@@ -310,7 +311,6 @@ public final class Neighbours {
         List.of());
   }
 
-  /// A scan that came to its end without having seen everything.
   static ScanStatus incomplete() {
     var progress = new Progress(9, 9, 900, 0, 0, 100, 1, 1, 1_000, 0L, 12);
     return new ScanStatus(
@@ -334,7 +334,6 @@ public final class Neighbours {
     play(HealContract.LIST_ACTIVE, _ -> new ActiveHeals(List.of(active())));
   }
 
-  /// Found by a scan; nobody asked for it.
   static ActiveHeal active() {
     return new ActiveHeal(
         17,
@@ -540,7 +539,7 @@ public final class Neighbours {
         new Probes(6, 7, AT, 8.5),
         new OriginHealthContract.Work(9, 10, 11, 12, 13.5, 14.5, 15.5, 4, 1),
         List.of(new HealthError(AT, "read", "UNAVAILABLE", "Input/output error")),
-        List.of(new Transition(AT, "unknown", "healthy", "it answers well")),
+        List.of(new Transition(AT, "unknown", "healthy", "probe succeeded")),
         List.of(new Breaker("read", "open", 16, 17, 18, 19, 20, AT)));
   }
 

@@ -23,7 +23,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/// What callers are told when something is wrong: stable codes, and words that help (F4).
+/// Tests the codes and messages of REST errors (F4).
 class RestErrorsTest extends RestHouse {
   static Stream<Arguments> provoked() {
     return Stream.of(
@@ -66,11 +66,11 @@ class RestErrorsTest extends RestHouse {
 
   @ParameterizedTest
   @MethodSource("provoked")
-  @DisplayName("every settled code, as a neighbour fails with it")
+  @DisplayName("every bus failure maps to its status and code")
   void everyCodeOfANeighbour(
       String method, String path, FailureCode failure, int status, String code) {
     var call = Objects.requireNonNull(BEHIND.get(method + " " + path));
-    neighbours.fail(call, KintsugiException.of(failure, "as it was said", "what", "thing"));
+    neighbours.fail(call, KintsugiException.of(failure, "injected failure", "what", "thing"));
     var response = client.call(method, path, BODIES.get(method + " " + path));
     refused(response, status, code);
   }
@@ -105,7 +105,7 @@ class RestErrorsTest extends RestHouse {
             "{\"strategy\":{\"type\":\"Full\",\"depth\":1}}",
             400,
             "INVALID_REQUEST",
-            "strategy.depth is not known; known here: type, mode, scope"),
+            "strategy.depth is unknown; allowed fields: type, mode, scope"),
         bad(
             "POST",
             scan,
@@ -155,16 +155,16 @@ class RestErrorsTest extends RestHouse {
             400,
             "INVALID_REQUEST",
             "debug"),
-        bad("POST", "/admin/scan/scan-1/pause", "{\"a\":1}", 400, "INVALID_REQUEST", "nothing is"),
+        bad("POST", "/admin/scan/scan-1/pause", "{\"a\":1}", 400, "INVALID_REQUEST", "no fields"),
         bad("GET", "/admin/scan?limit=0", null, 400, "VALIDATION_ERROR", "limit"),
         bad("GET", "/admin/scan?colour=red", null, 400, "VALIDATION_ERROR", "status, after, limit"),
         bad("GET", "/metrics/system?period=soon", null, 400, "VALIDATION_ERROR", "period"),
-        bad("GET", "/api/v1/origins/nobody", null, 404, "NOT_FOUND", "nobody"),
+        bad("GET", "/api/v1/origins/missing", null, 404, "NOT_FOUND", "missing"),
         bad("GET", "/admin/scna", null, 404, "NOT_FOUND", "/admin/scan"),
         bad("GET", "/admin/scan/%zz/status", null, 400, "INVALID_REQUEST", "encoded"),
         bad("GET", "/admin/scan?status=%zz", null, 400, "INVALID_REQUEST", "encoded"),
-        bad("GET", scan, null, 405, "INVALID_REQUEST", "POST is"),
-        bad("PATCH", "/admin/policy/scan", "{}", 405, "INVALID_REQUEST", "GET, PUT is"));
+        bad("GET", scan, null, 405, "INVALID_REQUEST", "Allowed: POST"),
+        bad("PATCH", "/admin/policy/scan", "{}", 405, "INVALID_REQUEST", "Allowed: GET, PUT"));
   }
 
   private static Arguments bad(
@@ -177,7 +177,7 @@ class RestErrorsTest extends RestHouse {
   @DisplayName("F4: a bad request gets the right status and a message that helps")
   void badRequest(
       String method, String path, @Nullable String body, int status, String code, String said) {
-    // Java's client refuses to send what is badly encoded.
+    // The JDK client rejects badly encoded URIs.
     if (path.contains("%zz")) {
       assertThat(raw("GET " + path, "localhost", "")).contains(" 400 ", code, said);
       return;
@@ -211,7 +211,7 @@ class RestErrorsTest extends RestHouse {
   }
 
   @Test
-  @DisplayName("by HTTP/2 the stream ends, without the header that is malformed there")
+  @DisplayName("HTTP/2 rejects an oversized body without a Connection header")
   void aBodyThatIsTooLargeIsRefusedByHttp2() {
     try (var second = Client.http2(port)) {
       var response = tooLarge(second);

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 
-/// The REST edge alone, its neighbours played over the bus, and a program that calls it.
+/// Base class for tests that run the REST verticle against stubbed bus calls.
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(60)
 public abstract class RestHouse {
@@ -23,7 +23,7 @@ public abstract class RestHouse {
           .put("port", 0)
           .put("version", "0.1.0");
 
-  /// What a call must be sent to be answered.
+  /// Minimal valid request bodies, by operation.
   static final Map<String, String> BODIES =
       Map.of(
           "PUT /admin/policy/scan", "{}",

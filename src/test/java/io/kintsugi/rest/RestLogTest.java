@@ -14,13 +14,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/// What the REST edge says in the log (F10).
+/// Tests the logging of failed REST requests (F10).
 class RestLogTest extends RestHouse {
   @ParameterizedTest
   @CsvSource({"UNAVAILABLE,503", "STORAGE_ERROR,507", "INTERNAL_ERROR,500"})
-  @DisplayName("F10: the line of a failed PUT names bucket, code and trace")
+  @DisplayName("F10: a failed PUT logs bucket, code and trace")
   void theLineOfAFailedPutNamesWhatFailed(FailureCode code, int status) {
-    neighbours.fail(CatalogContract.CHANGE_BUCKET, KintsugiException.of(code, "as ordered"));
+    neighbours.fail(CatalogContract.CHANGE_BUCKET, KintsugiException.of(code, "injected failure"));
     try (var log = LogLines.of(RestRequestPipeline.class)) {
       var response = client.call("PUT", "/api/v1/buckets/photos", "{}");
       assertThat(response.status()).isEqualTo(status);

@@ -17,7 +17,7 @@ import java.util.Objects;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// The REST edge as a server: its ports, whom it lets in, and the document it serves (F4, F13).
+/// Tests the REST server's ports, access control and OpenAPI conformance (F4, F13).
 class RestVerticleTest extends RestHouse {
   @Test
   void bothLoopbackAddressesAnswerOnTheSamePort() {
@@ -43,7 +43,7 @@ class RestVerticleTest extends RestHouse {
       assertThat(log.all())
           .extracting(line -> line.getString("message"))
           .hasSize(2)
-          .allMatch(message -> message.startsWith("serving rest port=" + announcedPort() + " "));
+          .allMatch(message -> message.startsWith("REST API listening: port=" + announcedPort() + " "));
       for (int i = 0; i < 4; i++) {
         try (var other = new Client(announcedPort())) {
           assertThat(other.get("/livez").status()).isEqualTo(200);
@@ -61,7 +61,7 @@ class RestVerticleTest extends RestHouse {
       var cause = catchThrowable(start::await);
       assertThat(cause)
           .hasMessage(
-              "port " + taken.getLocalPort() + " is in use by another process; choose --http-port");
+              "port " + taken.getLocalPort() + " is in use by another process; choose another with --http-port");
     }
   }
 
@@ -94,7 +94,7 @@ class RestVerticleTest extends RestHouse {
   }
 
   @Test
-  @DisplayName("F4: every served route is described, and every described one is served")
+  @DisplayName("F4: the routes match the OpenAPI document")
   void theDocumentAndTheRoutesAreTheSame() {
     var env = VertxEnvironment.of(vertx, new JsonObject());
     var pages = StaticPageResource.load(vertx, "0.1.0").await();
@@ -105,13 +105,13 @@ class RestVerticleTest extends RestHouse {
   }
 
   @Test
-  @DisplayName("F4: every answer is as the document says")
+  @DisplayName("F4: responses conform to the OpenAPI document")
   void everyAnswerIsAsDescribed() {
     for (var operation : described.operations()) {
       var method = operation.substring(0, operation.indexOf(' '));
       var template = operation.substring(operation.indexOf(' ') + 1);
       if (template.startsWith("/api/v1/blocks") || template.endsWith("/content")) {
-        // Those need somebody who keeps bytes: see BlockCallsTest and FederatedWriteIT.
+        // These need stored content; see BlockResourceTest and FederatedWriteIT.
         continue;
       }
       var path =

@@ -11,10 +11,10 @@ import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// Scans and heals over REST (A3, A5).
+/// Tests the scan and heal endpoints (A3, A5).
 class TaskCallsTest extends RestHouse {
   @Test
-  @DisplayName("A3: scan/start takes the seed's strategy")
+  @DisplayName("A3: scan/start accepts the specified request")
   void scanStart() {
     var response =
         client.call(
@@ -57,7 +57,7 @@ class TaskCallsTest extends RestHouse {
   }
 
   @Test
-  @DisplayName("A3: scan status has the seed's progress and issues")
+  @DisplayName("A3: scan status reports progress and issues")
   void scanStatus() {
     var data = client.get("/admin/scan/scan-12345/status").data();
     assertThat(data.getString("scan_id")).isEqualTo("scan-12345");
@@ -85,7 +85,7 @@ class TaskCallsTest extends RestHouse {
   }
 
   @Test
-  @DisplayName("A3: a scan that could not look everywhere says so; unknown is never healthy")
+  @DisplayName("A3: a scan with unreachable shards is reported as incomplete")
   void aScanThatCouldNotLookEverywhereSaysSo() {
     neighbours.answer(ScanContract.GET_SCAN, Neighbours.incomplete());
     var response = client.get("/admin/scan/scan-9/status");
@@ -96,14 +96,14 @@ class TaskCallsTest extends RestHouse {
         .containsExactly("disk-3", "disk-4");
     assertThat(response.data().getString("warning"))
         .isEqualTo(
-            "12 shards could not be judged on disk-3, disk-4; whether they are sound is unknown");
+            "12 shards could not be checked on disk-3, disk-4; their integrity is unknown");
     assertThat(client.get("/admin/scan").data().getJsonArray("scans").getJsonObject(0).getMap())
         .containsEntry("complete", false)
         .containsEntry("warning", null);
   }
 
   @Test
-  @DisplayName("A5: heal/request takes the seed's body and answers as the seed shows")
+  @DisplayName("A5: heal/request matches the specified format")
   void healRequest() {
     var response =
         client.call(
@@ -138,7 +138,7 @@ class TaskCallsTest extends RestHouse {
   }
 
   @Test
-  @DisplayName("A5: heal status has the seed's result")
+  @DisplayName("A5: heal status includes the result")
   void healStatus() {
     var data = client.get("/admin/heal/heal-67890/status").data();
     assertThat(data.getString("status")).isEqualTo("Completed");
@@ -159,7 +159,7 @@ class TaskCallsTest extends RestHouse {
   }
 
   @Test
-  @DisplayName("A5: what is healed now is listed, also where nobody asked for it")
+  @DisplayName("A5: running heals are listed, including automatic ones")
   void activeHeals() {
     var data = client.get("/admin/heal").data();
     assertThat(data.getJsonArray("heals")).hasSize(2);

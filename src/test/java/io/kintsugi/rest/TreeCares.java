@@ -10,11 +10,10 @@ import io.kintsugi.contract.origin.OriginFileReadContract.UnreadPath;
 import java.time.Instant;
 import java.util.List;
 
-/// How a played tree fares.
+/// A sample maintenance status that exercises every part of the response.
 final class TreeCares {
   private static final Instant AT = Instant.parse("2026-01-02T03:04:05Z");
 
-  /// Everything there can be.
   static final TreeCare ALL =
       new TreeCare(
           new Verification(
@@ -44,7 +43,7 @@ final class TreeCares {
                   "1".repeat(64),
                   "2".repeat(64),
                   Damage.UNMENDABLE,
-                  "no other copy has the bytes that it should have")),
+                  "No other replica has the expected content")),
           new Mirroring(AT, AT, 9, 2, 1000, 100, 1200, 1, "nas: full"));
 
   private TreeCares() {}

@@ -19,13 +19,12 @@ import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
 
-/// A client that says exactly what it is told to, byte by byte, over one connection.
+/// An S3 client that gives tests byte-level control over one connection.
 public final class RawClient implements AutoCloseable {
   private static final DateTimeFormatter STAMP =
       DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT).withZone(ZoneOffset.UTC);
   private static final int TIMEOUT_MILLIS = 15_000;
 
-  /// One answer.
   public record Answer(int status, Map<String, String> headers, String body) {}
 
   final Socket socket;
@@ -45,7 +44,7 @@ public final class RawClient implements AutoCloseable {
     this(port, 0);
   }
 
-  /// The head of a signed request.
+  /// Returns a signed request line and headers.
   public String head(String method, String target, String payload, Map<String, String> more) {
     return head(method, target, payload, more, S3Node.SECRET_KEY);
   }
@@ -107,7 +106,7 @@ public final class RawClient implements AutoCloseable {
     return receive(false);
   }
 
-  /// @param headOnly the answer has no body whatever its headers say
+  /// @param headOnly true if the response has no body regardless of its headers
   public Answer receive(boolean headOnly) throws IOException {
     var status = Integer.parseInt(line().split(" ", 3)[1]);
     var headers = new LinkedHashMap<String, String>();
@@ -136,7 +135,7 @@ public final class RawClient implements AutoCloseable {
     return line.toString(StandardCharsets.UTF_8).strip();
   }
 
-  /// True if nothing more comes and the connection is closed.
+  /// Returns whether the server closed the connection without sending more data.
   public boolean isClosed() throws IOException {
     return in().read() < 0;
   }

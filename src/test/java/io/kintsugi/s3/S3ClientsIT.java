@@ -20,7 +20,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// The S3 edge through the programs that people have: aws and rclone as Debian packages them (F6).
+/// Tests the S3 gateway with Debian's aws and rclone clients (F6).
 class S3ClientsIT {
   private static final int BIG_BYTES = 20_000_003;
 
@@ -190,7 +190,7 @@ class S3ClientsIT {
     rclone("copy", ":s3:b-1/tree", ":s3:b-1/second");
     rclone("check", ":s3:b-1/tree", ":s3:b-1/second");
     assertThat(rclone("copy", "-v", source.toString(), ":s3:b-1/tree"))
-        .as("modification times came back, so nothing is copied again")
+        .as("modification times are preserved, so nothing is copied again")
         .doesNotContain("Copied");
     rclone("cleanup", ":s3:b-1");
     rclone("purge", ":s3:b-1");

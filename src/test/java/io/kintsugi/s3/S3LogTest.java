@@ -22,7 +22,7 @@ import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/// What the S3 edge says in the log (F10).
+/// Tests the logs and metrics of the S3 gateway (F10).
 class S3LogTest {
   private static final String BUCKET = "logged";
   private static S3Node node;
@@ -52,13 +52,13 @@ class S3LogTest {
       assertThat(log.all())
           .extracting(line -> line.getString("message"))
           .hasSize(2)
-          .allMatch(message -> message.startsWith("serving s3 port=" + other.port + " "));
+          .allMatch(message -> message.startsWith("S3 gateway listening port=" + other.port + " "));
     }
   }
 
   @ParameterizedTest
   @CsvSource({"UNAVAILABLE,503", "STORAGE_ERROR,507", "INTERNAL_ERROR,500"})
-  @DisplayName("F10: the line of a failed PUT names bucket, object, code and trace")
+  @DisplayName("F10: a failed PUT logs bucket, object, code and trace")
   void theLineOfAFailedPutNamesWhatFailed(String code, int status) {
     try (var log = LogLines.of(S3Exchange.class)) {
       assertThatThrownBy(() -> put("fault/" + code))
@@ -66,7 +66,7 @@ class S3LogTest {
               S3Exception.class,
               e -> {
                 assertThat(e.statusCode()).isEqualTo(status);
-                var line = log.only("request failed method=PUT status=" + status);
+                var line = log.only("S3 request failed method=PUT status=" + status);
                 assertThat(line.getString("bucket")).isEqualTo(BUCKET);
                 assertThat(line.getString("object")).isEqualTo("fault/" + code);
                 assertThat(line.getString("code")).isEqualTo(code);
@@ -76,7 +76,7 @@ class S3LogTest {
   }
 
   @Test
-  @DisplayName("D3: an answer that breaks off is not counted among those that went well")
+  @DisplayName("D3: an aborted response counts as a server error")
   void aBrokenAnswerIsCountedAsOne() throws Exception {
     var failed = new LinkedBlockingQueue<Usage>();
     var bus = VertxEnvironment.of(node.vertx, new JsonObject()).bus();

@@ -17,7 +17,7 @@ import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.S3Configuration;
 import software.amazon.awssdk.services.s3.presigner.S3Presigner;
 
-/// The S3 edge alone, its neighbours played in memory, and clients for it.
+/// Runs the S3 gateway against in-memory storage and creates clients for it.
 public final class S3Node implements AutoCloseable {
   static final String ACCESS_KEY = "kintsugi";
   public static final String SECRET_KEY = "kintsugi-secret";
@@ -32,7 +32,6 @@ public final class S3Node implements AutoCloseable {
     this(new JsonObject());
   }
 
-  /// @param timeout where it shall not be the usual: `idleMillis` and `quietMillis`
   S3Node(JsonObject timeout) {
     var config =
         timeout

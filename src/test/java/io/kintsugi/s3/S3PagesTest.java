@@ -14,8 +14,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 
-/// The keys of development are known to everybody, also to a page that is open in a browser of this
-/// machine: it can sign whatever it likes, and must get nowhere by that (F6).
+/// The development credentials are public, so a web page in a local browser can sign requests.
+/// Tests that such requests are rejected (F6).
 class S3PagesTest {
   private static final String DELETION =
       "<Delete><Quiet>true</Quiet><Object><Key>kept</Key></Object></Delete>";
@@ -47,7 +47,7 @@ class S3PagesTest {
     }
   }
 
-  /// A POST of plain text goes to any site without a question, and names where it came from.
+  /// Browsers send a cross-origin plain-text POST without a preflight, but with an Origin header.
   @ParameterizedTest
   @ValueSource(strings = {"https://evil.example", "http://localhost:3000", "null"})
   void aPageOfSomebodyElseDeletesNothing(String origin) throws IOException {
@@ -55,7 +55,7 @@ class S3PagesTest {
     assertThat(s3.getObjectAsBytes(b -> b.bucket("b-1").key("kept")).asUtf8String()).isEqualTo("x");
   }
 
-  /// To the browser it is the page's own site then, which it may read.
+  /// After DNS rebinding, the browser treats the gateway as the page's own origin.
   @Test
   void aNameThatWasMadeToPointHereOpensNothing() throws IOException {
     var host = "evil.example:" + node.port;

@@ -26,7 +26,7 @@ import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.CompletedPart;
 
-/// What is answered to those who read less than the whole, or ask for more than bytes (F6).
+/// Tests part reads, conditional ranges and header parameters (F6).
 class S3ReadsTest {
   private static final int PART_BYTES = 5 * 1024 * 1024;
   private static S3Node node;
@@ -56,7 +56,7 @@ class S3ReadsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"GET", "HEAD"})
-  @DisplayName("F6: a part without bytes is read as no bytes, not as the whole object")
+  @DisplayName("F6: reading an empty part returns an empty body")
   void emptyPart(String method) throws IOException {
     var upload = s3.createMultipartUpload(b -> b.bucket("b-1").key("parts")).uploadId();
     var parts = new CompletedPart[2];
@@ -81,7 +81,7 @@ class S3ReadsTest {
 
   @ParameterizedTest
   @CsvSource({"GET, *, 304", "HEAD, *, 304", "GET, other, 416", "HEAD, other, 416"})
-  @DisplayName("F6: whether the object is wanted at all is judged before the range")
+  @DisplayName("F6: preconditions are evaluated before the range")
   void conditionBeforeRange(String method, String noneOf, int status) throws IOException {
     var headers = Map.of("Range", "bytes=10-", "If-None-Match", noneOf);
     assertThat(ask(method, "/b-1/ten", headers).status()).isEqualTo(status);
@@ -89,7 +89,7 @@ class S3ReadsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"GET", "HEAD"})
-  @DisplayName("F6: a header that cannot be sent is refused in words")
+  @DisplayName("F6: an invalid response header override is rejected")
   void overrides(String method) throws IOException {
     var target = "/b-1/ten?response-content-disposition=a%0Ab";
     assertThat(ask(method, target, Map.of()).status()).isEqualTo(400);
@@ -97,14 +97,14 @@ class S3ReadsTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"x-amz-meta-n=a%0Ab", "x-amz-meta-n=a%7Fb", "x-amz-meta-a%20b=c"})
-  @DisplayName("F6: a signed URL stores no metadata that no header can carry back")
+  @DisplayName("F6: presigned metadata that is not a valid header is rejected")
   void presigned(String metadata) throws Exception {
     assertThat(putPresigned("odd", metadata)).isEqualTo(400);
     assertThat(s3.listObjectsV2(b -> b.bucket("b-1").prefix("odd")).contents()).isEmpty();
   }
 
   @Test
-  @DisplayName("F6: metadata in a signed URL is that of the object")
+  @DisplayName("F6: metadata in a presigned URL is stored")
   void presignedMetadata() throws Exception {
     assertThat(putPresigned("even", "x-amz-meta-n=v%20w")).isEqualTo(200);
     assertThat(s3.headObject(b -> b.bucket("b-1").key("even")).metadata())

@@ -13,7 +13,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// A secret that is none.
 @ExtendWith(VertxExtension.class)
 class S3SecretTest {
   @Test

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import software.amazon.awssdk.services.s3.S3Client;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/// An S3 edge with little patience: clients that fall silent, and answers that take long (F2, F6).
+/// Tests idle clients and slow responses with short gateway timeouts (F2, F6).
 class S3SilenceTest {
   private static final String UNSIGNED = "UNSIGNED-PAYLOAD";
   private static final int IDLE_MILLIS = 3_000;
@@ -38,7 +38,7 @@ class S3SilenceTest {
     return new RawClient(node.port);
   }
 
-  /// Over a connection of its own: this edge may be about to close those that a client keeps.
+  /// Uses a new connection, because the gateway may be about to close pooled ones.
   private static void put(String key, int length) throws IOException {
     try (var client = connect()) {
       var headers = Map.of("Content-Length", "" + length);
@@ -71,8 +71,7 @@ class S3SilenceTest {
     assertThat(node.storage.sentBytes.get() - before).isLessThan(20_000_000);
   }
 
-  /// For longer than a silent client is waited for; by then it has taken less than what makes the
-  /// system tell of room in a buffer of megabytes.
+  /// Reads for longer than the idle timeout, and too slowly for the kernel to signal writability.
   @Test
   void aReaderThatIsOnlySlowGetsEverything() throws Exception {
     int length = 8_000_000;
@@ -122,7 +121,7 @@ class S3SilenceTest {
       var headers = Map.of("Content-Length", "0", "x-amz-copy-source", "/b-1/source");
       client.send(client.head("PUT", "/b-1/fault/slow-ever", Digests.SHA256_OF_NOTHING, headers));
       assertThat(client.receive().headers())
-          .as("the head goes out before the outcome is known")
+          .as("headers are sent before the outcome is known")
           .containsEntry("transfer-encoding", "chunked");
     }
   }

@@ -33,7 +33,7 @@ import software.amazon.awssdk.services.s3.model.ObjectAttributes;
 import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/// The S3 edge through the AWS SDK for Java (F6), its neighbours played over the bus.
+/// Tests the S3 gateway with the AWS SDK for Java against fake storage (F6).
 class S3VerticleTest {
   private static S3Node node;
   private static S3Client s3;
@@ -100,7 +100,7 @@ class S3VerticleTest {
   }
 
   @Test
-  @DisplayName("F6: readers can hold an object against the checksum it was sent with")
+  @DisplayName("F6: downloads return the checksum of the upload")
   void theChecksumThatCameAheadComesBack() {
     var bytes = bytes(70_000);
     var sum = Base64.getEncoder().encodeToString(Digests.of("SHA-256").digest(bytes));
@@ -116,7 +116,7 @@ class S3VerticleTest {
     var slice =
         s3.getObjectAsBytes(
             b -> b.bucket(bucket).key("k").range("bytes=0-9").checksumMode(ChecksumMode.ENABLED));
-    assertThat(slice.response().checksumSHA256()).as("it is the whole object's").isNull();
+    assertThat(slice.response().checksumSHA256()).as("range responses omit the object checksum").isNull();
     assertThat(
             s3.getObjectAttributes(
                     b -> b.bucket(bucket).key("k").objectAttributes(ObjectAttributes.CHECKSUM))
@@ -142,7 +142,7 @@ class S3VerticleTest {
     assertThat(head.contentDisposition()).isEqualTo("attachment");
     assertThat(head.metadata()).containsEntry("mtime", "12.5");
     assertThat(head.contentLength()).isEqualTo(5);
-    assertThat(head.contentEncoding()).as("the framing is no property").isNull();
+    assertThat(head.contentEncoding()).as("aws-chunked is not stored").isNull();
     var other =
         s3.getObject(
             b -> b.bucket(bucket).key("k").responseContentType("text/html").range("bytes=1-3"));

@@ -20,7 +20,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/// Buckets and objects in memory, with the answers that the real catalog promises.
+/// An in-memory catalog of buckets and object versions.
 final class TwinCatalog {
   private static final Comparator<String> BY_BYTES =
       (a, b) ->
@@ -45,7 +45,7 @@ final class TwinCatalog {
 
   private final Map<String, CatalogContract.Bucket> buckets = new TreeMap<>();
 
-  /// The versions of each key, the newest first; of a key without any there is no list.
+  /// Versions by bucket and key, newest first. Keys without versions are removed.
   private final Map<String, Map<String, List<Kept>>> objects = new TreeMap<>();
 
   private long versions;
@@ -235,7 +235,7 @@ final class TwinCatalog {
         dead.filter(Kept::marker).map(Kept::anyId).orElse(null));
   }
 
-  /// Whole keys only, whatever the page's length; the real catalog's pages are tried elsewhere.
+  /// Never splits the versions of a key across pages. The catalog tests cover exact paging.
   CatalogContract.VersionPage listVersions(CatalogContract.ListVersions ask) {
     var found = new ArrayList<CatalogContract.ListedVersion>();
     var prefixes = new TreeSet<String>(BY_BYTES);

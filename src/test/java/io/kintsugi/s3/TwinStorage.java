@@ -36,19 +36,18 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// Plays everything behind the S3 edge over the bus, in memory. Keys that begin with `fault/` do
-/// not do what they should: the rest of the key says how.
+/// Serves the catalog and object contracts from memory. Keys of the form `fault/<name>` inject the
+/// named fault.
 public final class TwinStorage extends VerticleBase {
   static final String FAULT = "fault/";
   private static final int FRAME_BYTES = 64 * 1024;
 
-  /// Streams that failed on their way, as `put <key>` and `get <key>`.
+  /// Events that tests wait for, such as `put <key>` and `get <key>` for failed streams.
   final BlockingQueue<String> broken = new LinkedBlockingQueue<>();
 
-  /// Keys of writes whose answer never comes, by their body or their request id.
+  /// The keys of writes that never respond, by body stream or request id.
   private final Map<Object, String> endless = new ConcurrentHashMap<>();
 
-  /// How many bytes were asked for by readers.
   final AtomicLong sentBytes = new AtomicLong();
 
   private final TwinCatalog catalog = new TwinCatalog();
@@ -59,9 +58,9 @@ public final class TwinStorage extends VerticleBase {
     return HexFormat.of().formatHex(Digests.of("MD5").digest(bytes));
   }
 
-  /// Waits until a stream broke; those of other tests do not count.
+  /// Waits for the event, discarding those of other tests.
   public void awaitBroken(String what) throws InterruptedException {
-    while (!what.equals(requireNonNull(broken.poll(30, SECONDS), "nothing broke"))) {}
+    while (!what.equals(requireNonNull(broken.poll(30, SECONDS), "Timed out waiting for " + what))) {}
   }
 
   private RuntimeEnvironment env() {
@@ -109,14 +108,14 @@ public final class TwinStorage extends VerticleBase {
             forsaken -> {
               var key = endless.get(forsaken.body());
               if (key != null) {
-                broken.add("answer " + key);
+                broken.add("abandoned " + key);
               }
             });
     env()
         .bus()
         .subscribe(
             ObjectContract.COPY_FORSAKEN,
-            forsaken -> broken.add("answer " + endless.get(forsaken.requestId())));
+            forsaken -> broken.add("abandoned " + endless.get(forsaken.requestId())));
     env().bus().handle(ObjectContract.PUT_PART, this::putPart);
     env().bus().handle(ObjectContract.GET_OBJECT, this::get);
     return env().bus().registered();
@@ -158,7 +157,7 @@ public final class TwinStorage extends VerticleBase {
     if (key.startsWith(FAULT)) {
       var name = key.substring(FAULT.length());
       if (Arrays.stream(FailureCode.values()).anyMatch(code -> code.name().equals(name))) {
-        throw KintsugiException.of(FailureCode.valueOf(name), "as ordered");
+        throw KintsugiException.of(FailureCode.valueOf(name), "injected fault");
       }
     }
   }
@@ -182,11 +181,11 @@ public final class TwinStorage extends VerticleBase {
             bytes.length == sizeBytes
                 ? Future.succeededFuture(bytes)
                 : Future.failedFuture(
-                    KintsugiException.of(FailureCode.INVALID_REQUEST, "the size is another")));
+                    KintsugiException.of(FailureCode.INVALID_REQUEST, "wrong body size")));
   }
 
-  /// Keys of slow copies begin with `fault/slow`; of those that fail in the end, `fault/slow-not`;
-  /// of one that has no end, `fault/slow-ever`.
+  /// `fault/slow` delays a copy, `fault/slow-not` fails it after a delay and `fault/slow-ever`
+  /// never responds.
   private Future<ObjectContract.Stored> copySlowly(ObjectContract.CopyObject ask) {
     if (!ask.key().startsWith(FAULT + "slow")) {
       return Future.succeededFuture(copy(ask));
@@ -201,7 +200,7 @@ public final class TwinStorage extends VerticleBase {
         700,
         _ -> {
           if (ask.key().equals(FAULT + "slow-not")) {
-            done.fail(KintsugiException.of(FailureCode.UNAVAILABLE, "as ordered"));
+            done.fail(KintsugiException.of(FailureCode.UNAVAILABLE, "injected fault"));
           } else {
             done.complete(copy(ask));
           }
@@ -248,7 +247,7 @@ public final class TwinStorage extends VerticleBase {
   private static void require(TwinCatalog.Kept from, @Nullable WritePrecondition condition) {
     var match = condition == null ? null : condition.ifMatch();
     if (match != null && !match.equals(from.info().etag())) {
-      throw KintsugiException.of(FailureCode.PRECONDITION_FAILED, "the source is another");
+      throw KintsugiException.of(FailureCode.PRECONDITION_FAILED, "source ETag mismatch");
     }
   }
 
@@ -278,7 +277,7 @@ public final class TwinStorage extends VerticleBase {
   private void send(ObjectContract.GetObject ask, byte[] bytes, ByteRange.Slice slice) {
     var sink = env().streams().connect(ask.into());
     if (ask.key().equals(FAULT + "at-once")) {
-      sink.abort(KintsugiException.of(FailureCode.CORRUPT, "as ordered"));
+      sink.abort(KintsugiException.of(FailureCode.CORRUPT, "injected fault"));
       return;
     }
     int end = Math.toIntExact(slice.offset() + slice.lengthBytes());
@@ -287,7 +286,7 @@ public final class TwinStorage extends VerticleBase {
     write(sink, bytes, Math.toIntExact(slice.offset()), stop)
         .onSuccess(_ -> {
           if (stop < end) {
-            sink.abort(KintsugiException.of(FailureCode.CORRUPT, "as ordered"));
+            sink.abort(KintsugiException.of(FailureCode.CORRUPT, "injected fault"));
           } else {
             sink.end();
           }

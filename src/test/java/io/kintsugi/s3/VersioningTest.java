@@ -18,7 +18,7 @@ import software.amazon.awssdk.services.s3.model.MFADelete;
 import software.amazon.awssdk.services.s3.model.ObjectIdentifier;
 import software.amazon.awssdk.services.s3.model.S3Exception;
 
-/// Bucket versioning through the AWS SDK for Java (F6), the catalog played over the bus.
+/// Tests bucket versioning with the AWS SDK for Java against a fake catalog (F6).
 class VersioningTest {
   private static S3Node node;
   private static S3Client s3;
@@ -112,7 +112,7 @@ class VersioningTest {
 
   @Test
   void everyAnswerNamesItsVersion() {
-    assertThat(put("k", "zero")).as("nobody keeps versions yet").isNull();
+    assertThat(put("k", "zero")).as("versioning is not enabled yet").isNull();
     assertThat(s3.headObject(b -> b.bucket(bucket).key("k")).versionId()).isNull();
     set(BucketVersioningStatus.ENABLED);
     var one = put("k", "one");

@@ -6,12 +6,12 @@ import io.kintsugi.testing.Disk;
 import io.kintsugi.testing.StoredSegment;
 import java.util.stream.IntStream;
 
-/// Segments to look at.
+/// Creates segments for scan tests.
 public final class ScanFixture {
   private ScanFixture() {}
 
-  /// Shard i lies on the i-th of the disks `disk-a`, `disk-b`, ...; every 256 counters share a
-  /// leaf.
+  /// Places the shards in order on `disk-a`, `disk-b` and so on. Each 256 counters share a
+  /// partition.
   public static StoredSegment segment(
       String bucket, ErasureLayout layout, int sizeBytes, long counter) {
     var origins =

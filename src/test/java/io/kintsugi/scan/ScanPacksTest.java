@@ -36,8 +36,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Scans over small shards that share packs, with catalog and origins played over the bus (A3, A7,
-/// F13).
+/// Tests scans of packed shards against a fake catalog and fake origins (A3, A7, F13).
 class ScanPacksTest {
   private static final ErasureLayout COPIES = new ErasureLayout(1, 2);
   private static final String FIRST = "packs/" + "a".repeat(16) + "-1";
@@ -68,7 +67,7 @@ class ScanPacksTest {
   }
 
   private static <T> T next(LinkedBlockingQueue<T> queue) throws InterruptedException {
-    return Objects.requireNonNull(queue.poll(20, SECONDS), "nothing came");
+    return Objects.requireNonNull(queue.poll(20, SECONDS), "timed out waiting for an event");
   }
 
   private <Q extends Record, A extends Record> A ask(RpcMethod<Q, A> call, Q request)
@@ -96,7 +95,7 @@ class ScanPacksTest {
     return ScanFixture.segment(bucket, COPIES, 4_000, counter++);
   }
 
-  /// Segments one behind the other in one pack of each disk.
+  /// Stores consecutive segments in one pack on each disk.
   private List<StoredSegment> keep(String bucket, String pack, int count) {
     var kept = new ArrayList<StoredSegment>();
     for (int i = 0; i < count; i++) {
@@ -151,7 +150,7 @@ class ScanPacksTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"Quick", "Normal", "Deep"})
-  @DisplayName("A3: a pack that is gone is a copy of each of its objects that is missing")
+  @DisplayName("A3: a lost pack is reported as one missing copy per object")
   void aLostPackIsFoundInEveryMode(String mode) throws Exception {
     var lost = keep("photos", FIRST, 5);
     keep("photos", SECOND, 4);
@@ -237,7 +236,7 @@ class ScanPacksTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"Quick", "Normal"})
-  @DisplayName("an origin that is away makes a scan incomplete, and nothing damaged")
+  @DisplayName("a down origin makes a scan incomplete but causes no damage report")
   void anOriginThatIsAwayIsCountedAndNeverDamageNorCovered(String mode) throws Exception {
     keep("photos", FIRST, 5);
     disk("disk-b").down = true;
@@ -343,7 +342,7 @@ class ScanPacksTest {
   }
 
   @Test
-  @DisplayName("C4: small blocks are scanned like all that people keep, and hinder no coverage")
+  @DisplayName("C4: the block bucket is scanned as user data and does not prevent coverage")
   void whatPeopleKeepInABucketOfTheSystemIsInScope() throws Exception {
     keep("photos", FIRST, 2);
     var block = keep(".blocks", FIRST, 2).getFirst();
@@ -357,7 +356,7 @@ class ScanPacksTest {
   }
 
   @Test
-  @DisplayName("A7: packs that were looked at are not looked at again after a restart")
+  @DisplayName("A7: finished packs are not scanned again after a restart")
   void theCursorSurvivesARestart() throws Exception {
     keep("photos", FIRST, 4);
     keep("photos", SECOND, 4);

@@ -48,8 +48,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// The scanner alone, with catalog and origins played over the bus by twins that hold real shards
-/// (A3, A7, A9, F13; T1 to T4 of the torture list).
+/// Tests the scan service against a fake catalog and fake origins that hold real shards (A3, A7,
+/// A9, F13, T1 to T4).
 class ScanVerticleTest {
   private static final ErasureLayout LAYOUT = new ErasureLayout(4, 2);
 
@@ -85,7 +85,7 @@ class ScanVerticleTest {
   }
 
   private static <T> T next(LinkedBlockingQueue<T> queue) throws InterruptedException {
-    return Objects.requireNonNull(queue.poll(20, SECONDS), "nothing came");
+    return Objects.requireNonNull(queue.poll(20, SECONDS), "timed out waiting for an event");
   }
 
   private <Q extends Record, A extends Record> A ask(RpcMethod<Q, A> call, Q request)
@@ -135,7 +135,7 @@ class ScanVerticleTest {
   }
 
   @Test
-  @DisplayName("A3: a scan is not over before the catalog has its issues")
+  @DisplayName("A3: a scan completes only after its issues are saved")
   void anEndIsNotToldBeforeItsIssuesAreSaved() throws Exception {
     var lost = keep("photos", 2);
     lose(lost, 1);
@@ -262,7 +262,7 @@ class ScanVerticleTest {
           var disk = near.origins.disk("disk-c");
           var bytes = disk.files.remove(stored.name(2));
           if (bytes != null && near.catalog.swap(stored.writeId(), old.attemptId(), moved)) {
-            // It appears under its new name only after this look has listed the old one.
+            // The new file appears only after the partition has been listed.
             vertx.runOnContext(
                 _ -> disk.files.put(StoredSegment.name(stored.segment(), moved), bytes));
           }
@@ -333,7 +333,7 @@ class ScanVerticleTest {
   }
 
   @Test
-  @DisplayName("A3: a bucket that is not there is refused, not found in order")
+  @DisplayName("A3: a scan of an unknown bucket is rejected")
   void aScanOfWhatIsNotThereIsRefused() throws Exception {
     keep("photos", 1);
     deploy();
@@ -454,7 +454,7 @@ class ScanVerticleTest {
   }
 
   @Test
-  @DisplayName("A2: a scan that was paused and forgotten is told of once the next one would be due")
+  @DisplayName("A2: a paused scan is reported once it blocks a periodic scan")
   void aPausedScanKeepsOthersFromBeginningAndSaysSo() throws Exception {
     var stored = keep("photos", 1);
     near.origins.stuckLeaves.put(stored.leaf(), true);
@@ -466,7 +466,7 @@ class ScanVerticleTest {
     assertThat(ask(ScanContract.STATUS, new SubsystemStatus.Ask()).errorMessage()).isNull();
     assertThat(ask(ScanContract.PAUSE_SCAN, new ScanId(id)).status()).isEqualTo("Paused");
     assertThat(ask(ScanContract.STATUS, new SubsystemStatus.Ask()).errorMessage())
-        .startsWith(id + " is paused, and no other begins");
+        .startsWith(id + " is paused and blocks periodic scans");
   }
 
   @Test
@@ -521,7 +521,7 @@ class ScanVerticleTest {
   }
 
   @Test
-  @DisplayName("B8: what others did to shards is looked at at once, and reported if it is damage")
+  @DisplayName("B8: externally changed shards are verified immediately and damage is reported")
   void whatOthersTouchedIsLookedAtAtOnce() throws Exception {
     var sound = keep("photos", 1);
     var lost = keep("photos", 2);
@@ -541,7 +541,7 @@ class ScanVerticleTest {
   }
 
   @Test
-  @DisplayName("B8: where more was touched than can be told everything is scanned, once")
+  @DisplayName("B8: lost change events trigger one full scan")
   void anOverflowIsAScan() throws Exception {
     keep("photos", 1);
     deploy();

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/// Tests mutual exclusion on a data directory, within and across processes.
 class DataDirectoryLockTest {
   @TempDir Path data;
 
@@ -18,7 +19,7 @@ class DataDirectoryLockTest {
       assertThatThrownBy(() -> DataDirectoryLock.take(data))
           .isInstanceOfSatisfying(DatabaseSetupException.class, DataDirectoryLockTest::isInUse)
           .hasMessageContaining("this process");
-      // Closing any other channel on the file would have dropped the lock of the whole process.
+      // The lock would be lost if the second attempt had opened and closed the file.
       var inode = Files.getAttribute(data.resolve("node.lock"), "unix:ino");
       assertThat(Files.readString(Path.of("/proc/locks"))).contains(":" + inode + " ");
     }

@@ -3,7 +3,7 @@ package io.kintsugi.sql;
 import java.io.IOException;
 import java.nio.file.Path;
 
-/// A process that holds a data directory until its input ends.
+/// Child process that locks a data directory until its standard input is closed.
 final class LockHolder {
   private LockHolder() {}
 

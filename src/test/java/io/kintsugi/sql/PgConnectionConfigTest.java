@@ -8,6 +8,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+/// Tests parsing and formatting of PostgreSQL URIs.
 class PgConnectionConfigTest {
   @Test
   void readsAFullAddress() {

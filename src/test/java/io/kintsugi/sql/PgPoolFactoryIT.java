@@ -10,7 +10,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/// Migrations and the pool on a real server.
+/// Tests migrations and the connection pool against a real server.
 @ExtendWith(VertxExtension.class)
 class PgPoolFactoryIT {
   private static final String TRIAL = "classpath:db/trial";
@@ -86,6 +86,6 @@ class PgPoolFactoryIT {
             failure ->
                 assertThat(failure.code()).isEqualTo(DatabaseSetupException.Code.UNREACHABLE))
         .hasMessageContaining("missing")
-        .hasMessageNotContaining("newer program");
+        .hasMessageNotContaining("upgrade Kintsugi");
   }
 }

@@ -11,22 +11,22 @@ import java.nio.file.StandardCopyOption;
 import java.sql.SQLException;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/// One embedded server for all tests of a JVM, started when the first asks; an empty database for
-/// each. And for those who need a server of their own, a copy of one that was made once.
+/// Provides PostgreSQL for tests: fresh databases on one lazily started server per JVM, and an
+/// initialized data directory to copy for tests that need their own server.
 public final class TestPostgres {
-  /// Unpacked once per checkout, by whichever test JVM comes first.
+  /// Unpacked once per checkout and shared by all test JVMs.
   public static final Path BINARIES = Path.of("target", "postgres").toAbsolutePath();
 
   private static final AtomicInteger COUNT = new AtomicInteger();
 
   private TestPostgres() {}
 
-  /// A new empty database.
+  /// Creates an empty database.
   public static PgConnectionConfig freshDatabase() {
     return copied("template1");
   }
 
-  /// A new database with the schema of this program and nothing in it.
+  /// Creates a database with the current schema.
   public static PgConnectionConfig freshCatalog() {
     return copied(Schema.DATABASE);
   }
@@ -43,13 +43,13 @@ public final class TestPostgres {
     return server.withDatabase(name);
   }
 
-  /// Gives a data directory the programs of an embedded server and a database with a schema and no
-  /// rows, so that its first start need not make them.
+  /// Copies a migrated database into a data directory and links the binaries, to speed up the first
+  /// start.
   public static void provide(Path data) {
     try {
       var home = Files.createDirectories(data).resolve("postgres");
       copy(Template.DATA.resolve("postgres"), home);
-      // Each server finds a port of its own.
+      // Each server must choose its own port.
       Files.delete(home.resolve("port"));
       Files.createSymbolicLink(
           home.resolve(PgBinaries.VERSION), BINARIES.resolve(PgBinaries.VERSION));
@@ -58,7 +58,7 @@ public final class TestPostgres {
     }
   }
 
-  /// Takes the programs back, once nothing runs by them any more.
+  /// Removes the link created by [#installTemplate]. The server must be stopped.
   public static void withdraw(Path data) throws IOException {
     var programs = data.resolve("postgres").resolve(PgBinaries.VERSION);
     if (Files.isSymbolicLink(programs)) {
@@ -66,7 +66,7 @@ public final class TestPostgres {
     }
   }
 
-  /// A data directory with a database that no server runs on.
+  /// Returns an initialized data directory whose server is stopped.
   public static Path template() {
     return Template.DATA;
   }
@@ -99,7 +99,6 @@ public final class TestPostgres {
     }
   }
 
-  /// Removes a data directory that nobody uses any more.
   public static void remove(Path data) {
     try {
       OwnerOnlyFiles.deleteTree(data);
@@ -138,8 +137,8 @@ public final class TestPostgres {
       }
     }
 
-    /// Whoever is at work in any database of a server counts in all of them: nobody is to be who
-    /// was not asked.
+    /// A transaction in one database is visible in the snapshots of all others, so background
+    /// activity would disturb tests.
     private static void quieten(PgConnectionConfig address) {
       try (var connection = address.connect();
           var statement = connection.createStatement()) {

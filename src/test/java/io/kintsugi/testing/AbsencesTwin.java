@@ -27,7 +27,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 
-/// What the catalog knows of origins that are away.
+/// The outage, trim and restripe calls of the in-memory catalog.
 public final class AbsencesTwin {
   public final Map<String, Absence> noted = new ConcurrentSkipListMap<>();
   public final LinkedBlockingQueue<OpenRebuilds> rebuilds = new LinkedBlockingQueue<>();
@@ -35,13 +35,12 @@ public final class AbsencesTwin {
   public final List<TrimShards> trims = new CopyOnWriteArrayList<>();
   public final List<OriginRows> rows = new CopyOnWriteArrayList<>();
 
-  /// What walks over all segments come to.
+  /// The response to every rebuild sweep.
   public volatile RebuildsOpened opened = new RebuildsOpened(0, 0, 0, null);
 
-  /// Absent origins that are not needed.
+  /// Out origins whose shards all exist elsewhere.
   public final List<String> spared = new CopyOnWriteArrayList<>();
 
-  /// No copy is dropped, whoever asks.
   public volatile boolean keepsAll;
 
   private final CatalogTwin catalog;

@@ -11,8 +11,8 @@ import io.vertx.core.json.JsonObject;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
-/// Somebody with a context and streams of its own, who asks over the bus what a test wants to know,
-/// and on whose context neighbours may be played.
+/// Gives a test its own event-loop context, from which it can send blocking bus requests and host
+/// fakes.
 public final class Asker extends VerticleBase {
   private final CompletableFuture<RuntimeEnvironment> made = new CompletableFuture<>();
 
@@ -35,7 +35,7 @@ public final class Asker extends VerticleBase {
     return made.join();
   }
 
-  /// Waits for what is begun on its context.
+  /// Runs the work on this verticle's context and waits for its result.
   public <T> T on(Supplier<Future<T>> work) {
     Promise<T> done = Promise.promise();
     context.runOnContext(_ -> {
@@ -48,7 +48,7 @@ public final class Asker extends VerticleBase {
     return done.future().await();
   }
 
-  /// Makes something on its context and waits until all that it listens to is registered.
+  /// Creates an object on this verticle's context and waits until its bus handlers are registered.
   public <T> T made(Supplier<T> make) {
     return on(() -> {
       var thing = make.get();

@@ -71,7 +71,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// The catalog feature, in memory: as much of it as scanning and healing ask for.
+/// An in-memory fake of the catalog calls used by scans and heals.
 public final class CatalogTwin {
   private static final int PAGE_ROWS = 3;
   private static final long LEASE_MILLIS = 3_000;
@@ -91,24 +91,18 @@ public final class CatalogTwin {
   public final List<RemapPriorities> remaps = new CopyOnWriteArrayList<>();
   public final List<OpenRequest> requests = new CopyOnWriteArrayList<>();
 
-  /// What is said of packs.
   public final PackRowsTwin packs = new PackRowsTwin(rows);
 
-  /// What is said of origins that are away.
   public final AbsencesTwin absences = new AbsencesTwin(this);
 
   private final AtomicLong taskIds = new AtomicLong();
 
-  /// When the store began.
   public volatile Instant created = Instant.EPOCH;
 
-  /// Who opened which session.
   public final Map<String, OpenSession> sessions = new ConcurrentHashMap<>();
 
-  /// Sessions that somebody closed.
   public final Set<String> closedSessions = ConcurrentHashMap.newKeySet();
 
-  /// Its database is full.
   public volatile boolean takesNoWrites;
 
   public final LinkedBlockingQueue<OpenSession> sessionsRefused = new LinkedBlockingQueue<>();
@@ -120,22 +114,19 @@ public final class CatalogTwin {
   /// Called before shards are moved.
   public volatile Consumer<MoveShards> beforeMove = _ -> {};
 
-  /// A claimed task.
   public record Held(String owner, HealTask task) {}
 
-  /// Has rows of small segments in packs claimed together.
+  /// Whether claims honor the requested batch size.
   public volatile boolean givesMore;
 
-  /// What was mended together.
   public final LinkedBlockingQueue<MendMany> mends = new LinkedBlockingQueue<>();
 
-  /// Nothing can be ended together.
   public volatile boolean mendsFail;
 
-  /// Every claim was lost to somebody else.
+  /// Rejects every renewal and commit as if another node held the claim.
   public volatile boolean claimsLost;
 
-  /// Holds a save of a scan back until it is done.
+  /// Delays each scan save until the returned future completes.
   public volatile Function<SaveScan, Future<Void>> beforeScanSave = _ -> Future.succeededFuture();
 
   public void keep(StoredSegment stored) {
@@ -150,7 +141,6 @@ public final class CatalogTwin {
     return row.segment();
   }
 
-  /// Queues a task.
   public void damaged(StoredSegment stored, String mode, List<Damage> known) {
     damaged(stored, mode, known, 1, 0);
   }
@@ -235,7 +225,7 @@ public final class CatalogTwin {
         });
   }
 
-  /// Closes a session and gives back what it had claimed.
+  /// Closes a session and requeues its claimed tasks.
   public void closeSession(String id) {
     closedSessions.add(id);
     held.values().stream()
@@ -248,7 +238,7 @@ public final class CatalogTwin {
 
   private static KintsugiException claimLost() {
     return KintsugiException.of(
-        FailureCode.CONFLICT, "the claim is somebody else's", "what", "claim");
+        FailureCode.CONFLICT, "the claim is held by another session", "what", "claim");
   }
 
   private static KintsugiException sessionClosed() {
@@ -489,7 +479,7 @@ public final class CatalogTwin {
   private Future<ManyMended> mend(MendMany request) {
     mends.add(request);
     if (mendsFail) {
-      return Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, "as ordered"));
+      return Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, "injected failure"));
     }
     if (closedSessions.contains(request.sessionId())) {
       return Future.failedFuture(sessionClosed());
@@ -509,7 +499,7 @@ public final class CatalogTwin {
     return Future.succeededFuture(new ManyMended(ended));
   }
 
-  /// One compare-and-set on the row of a shard.
+  /// Replaces a shard location by compare-and-set.
   public boolean swap(String writeId, String oldAttemptId, ShardLocation location) {
     var row = rows.get(writeId);
     if (row == null) {

@@ -21,7 +21,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import org.jspecify.annotations.Nullable;
 
-/// One origin in memory, with the faults it is told to have. Fields may be set from any thread.
+/// One in-memory origin with injectable faults. Fields may be set from any thread.
 public final class Disk {
   public static final String INCARNATION = "1".repeat(16);
   private static final KeyRing KEYS = KeyRing.of(StoredSegment.KEY);
@@ -29,43 +29,36 @@ public final class Disk {
   public final String id;
   public final Map<String, byte[]> files = new ConcurrentSkipListMap<>();
 
-  /// Where those of the files lie that share one.
+  /// Pack positions of the entries in `files` that are packed.
   public final Map<String, PackLocation> records = new ConcurrentHashMap<>();
 
-  /// Packs that are no longer there.
   public final Set<String> lostPacks = ConcurrentHashMap.newKeySet();
 
-  /// Packs that end before their time.
+  /// Lengths in bytes, by pack name.
   public final Map<String, Long> packEnds = new ConcurrentHashMap<>();
 
-  /// Names that turn bad the moment somebody reads their blocks.
+  /// Files that become corrupt when their blocks are first read.
   public final Set<String> rotOnRead = ConcurrentHashMap.newKeySet();
 
-  /// Names whose bytes never come.
+  /// Files whose reads never complete.
   public final Set<String> hangOnRead = ConcurrentHashMap.newKeySet();
 
-  /// Names of which no byte can be read.
+  /// Files that exist but cannot be verified.
   public final Set<String> onBadSectors = ConcurrentHashMap.newKeySet();
 
-  /// Answers no question.
   public volatile boolean down;
 
-  /// What lies there is being moved away.
   public volatile boolean draining;
 
-  /// Gives no byte, though all of them are there.
+  /// Fails shard reads, while verification still succeeds.
   public volatile boolean unreadable;
 
-  /// Takes no byte.
   public volatile boolean full;
 
-  /// Keeps other bytes than it was given.
   public volatile boolean scribbles;
 
-  /// The marker does not verify after a look.
   public volatile boolean strange;
 
-  /// Calls every shard healthy.
   public volatile boolean lies;
 
   public volatile String marker = "ours";
@@ -98,7 +91,6 @@ public final class Disk {
         draining ? List.of(OriginState.DRAINING) : List.of());
   }
 
-  /// What is found of a name where it is said to lie.
   ShardFinding look(String name, @Nullable PackLocation packed, Depth depth) {
     if (packed != null && packEnd(packed.pack()) < packed.offset() + packed.sizeBytes()) {
       boolean gone = lostPacks.contains(packed.pack());
@@ -112,7 +104,7 @@ public final class Disk {
         && (packed == null || !lostPacks.contains(packed.pack()));
   }
 
-  /// The packs that are there, by name.
+  /// Returns the pack sizes by name.
   Map<String, Long> packs() {
     var packs = new TreeMap<String, Long>();
     for (var record : records.values()) {
@@ -136,7 +128,6 @@ public final class Disk {
     return Math.min(end, packEnds.getOrDefault(pack, Long.MAX_VALUE));
   }
 
-  /// What is found of a name.
   public ShardFinding look(String name, Depth depth) {
     var file = files.get(name);
     if (file == null) {
@@ -178,7 +169,6 @@ public final class Disk {
     return new ShardFinding(name, 0, evidence, "no such name", false, false, null, 0);
   }
 
-  /// Changes one byte of a file.
   public void flip(String name, long offset) {
     var bytes = bytes(name).clone();
     bytes[(int) offset] ^= 1;

@@ -7,7 +7,7 @@ import io.vertx.core.VerticleBase;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// Catalog, origins and policy as one verticle, so that they have a context to work on.
+/// Hosts the in-memory catalog, origins and policy service on one event loop.
 public final class Neighbours extends VerticleBase {
   public final CatalogTwin catalog = new CatalogTwin();
   public final OriginsTwin origins;
@@ -18,7 +18,7 @@ public final class Neighbours extends VerticleBase {
     origins = new OriginsTwin(disks);
   }
 
-  /// Stores a segment everywhere.
+  /// Stores a segment in the catalog and on its origins.
   public StoredSegment keep(StoredSegment stored) {
     origins.keep(stored);
     catalog.keep(stored);

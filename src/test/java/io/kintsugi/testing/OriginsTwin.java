@@ -50,42 +50,37 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// The origin feature, in memory.
+/// A fake origin service backed by in-memory disks.
 public final class OriginsTwin {
   private static final int PIECE_BYTES = 100_000;
 
-  /// A question for an extent, and whom it was put to.
   public record Look(String originId, VerifyExtent request) {}
 
   public final Map<String, Disk> disks = new TreeMap<>();
 
-  /// A question for shards of a pack, and whom it was put to.
   public record PackLook(String originId, VerifyRecords request) {}
 
   public final List<PackLook> packLooks = new CopyOnWriteArrayList<>();
 
-  /// Who was asked for its packs.
+  /// The origin id of every pack listing.
   public final List<String> packLists = new CopyOnWriteArrayList<>();
 
-  /// Who asked where shards may go.
   public final List<Place> placed = new CopyOnWriteArrayList<>();
 
-  /// Nothing new goes there.
+  /// Origins excluded from placement.
   public final Set<String> draining = ConcurrentHashMap.newKeySet();
 
-  /// So many whole copies are enough.
+  /// The copy count that placement reports as required.
   public volatile @Nullable Integer enough;
 
-  /// Called before a look at shards of a pack begins.
   public volatile Consumer<PackLook> beforePackLook = _ -> {};
 
   public final List<Look> looks = new CopyOnWriteArrayList<>();
   public final List<String> verified = new CopyOnWriteArrayList<>();
 
-  /// Leaves and packs whose looks never end.
+  /// Partitions and packs whose verification never completes.
   public final Map<String, Boolean> stuckLeaves = new ConcurrentHashMap<>();
 
-  /// Called before a look at an extent begins.
   public volatile Consumer<Look> beforeLook = _ -> {};
 
   public OriginsTwin(int count) {
@@ -107,7 +102,7 @@ public final class OriginsTwin {
     return List.copyOf(disks.keySet());
   }
 
-  /// Puts every shard of a segment where its row says.
+  /// Stores each shard at its catalog location.
   public void keep(StoredSegment stored) {
     for (var location : stored.segment().locations()) {
       var disk = disk(location.originId());
@@ -165,7 +160,7 @@ public final class OriginsTwin {
 
   private static <T> Future<T> up(Disk disk, Work<T> work) {
     return disk.down
-        ? Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, disk.id + " is away"))
+        ? Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, disk.id + " is down"))
         : work.run();
   }
 
@@ -243,7 +238,7 @@ public final class OriginsTwin {
   private static Future<ShardOpened> read(RuntimeEnvironment env, Disk disk, ReadShard request) {
     if (disk.unreadable) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.UNAVAILABLE, disk.id + " is not read"));
+          KintsugiException.of(FailureCode.UNAVAILABLE, disk.id + " is unreadable"));
     }
     var file = disk.files.get(request.name());
     if (file == null || !disk.isThere(request.name(), request.packed())) {
@@ -294,7 +289,7 @@ public final class OriginsTwin {
     return written.future();
   }
 
-  /// Keeps records as the files that they could have been.
+  /// Stores pack records in the format of standalone files.
   private static Future<RecordsWritten> write(Disk disk, WriteRecords request) {
     if (disk.full) {
       return Future.failedFuture(
@@ -350,7 +345,7 @@ public final class OriginsTwin {
     return Future.succeededFuture(new RecordsRead(read));
   }
 
-  /// Where a name lies, by disk.
+  /// Returns the ids of the disks that hold the file.
   public List<String> holders(String name) {
     var holders = new ArrayList<String>();
     disks.values().stream()
@@ -359,7 +354,6 @@ public final class OriginsTwin {
     return holders;
   }
 
-  /// How often a leaf was looked at this deeply.
   public long looksAt(String leaf, Depth depth) {
     return looks.stream()
         .filter(look -> look.request().leaf().equals(leaf) && look.request().depth() == depth)

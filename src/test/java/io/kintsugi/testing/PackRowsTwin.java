@@ -26,7 +26,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/// What the catalog feature says of packs, in memory.
+/// The pack queries of the in-memory catalog.
 public final class PackRowsTwin {
   private static final int PAGE_ROWS = 3;
 

@@ -12,7 +12,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 
-/// The policy feature, in memory.
+/// Serves scan and heal policies that tests can change.
 public final class PolicyTwin {
   public volatile ScanPolicy scan =
       new ScanPolicy(1, "Normal", Duration.ofDays(100_000).toMillis(), 0, 0, 4, true, List.of());
@@ -28,7 +28,6 @@ public final class PolicyTwin {
     env.bus().handle(PolicyContract.GET_POLICIES, _ -> Future.succeededFuture(policies()));
   }
 
-  /// Says it to everybody.
   public void publish(RuntimeEnvironment env) {
     env.bus().publish(PolicyContract.POLICIES_CHANGED, policies());
   }

@@ -23,17 +23,17 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 
-/// A segment as a PUT would have written it: the row, and the file of each shard.
+/// A segment as a PUT would write it: its catalog row and the bytes of each shard.
 public record StoredSegment(SegmentRow row, List<byte[]> files) {
-  /// The key that every manifest here is sealed with.
+  /// The cluster key that seals all test manifests.
   public static final String KEY_HEX = "5a".repeat(32);
 
   public static final ClusterKey KEY = ClusterKey.parse(KEY_HEX);
   private static final Instant CREATED = Instant.parse("2026-01-02T03:04:05Z");
 
-  /// Makes one, of random bytes.
+  /// Creates a segment with deterministic random content.
   ///
-  /// @param origins where its shards lie, by index
+  /// @param origins origin ids by shard index
   public static StoredSegment make(
       WriteId writeId,
       String bucket,
@@ -90,12 +90,11 @@ public record StoredSegment(SegmentRow row, List<byte[]> files) {
     return new StoredSegment(row, files);
   }
 
-  /// The same, but its shards lie in packs.
   public StoredSegment packed() {
     return packed("packs/" + "a".repeat(16) + "-1", 0);
   }
 
-  /// The same, but its shards lie in a pack of that name on each of its origins, from that offset.
+  /// Returns a copy whose shards are at the given pack and offset on each origin.
   public StoredSegment packed(String pack, long offset) {
     var old = segment();
     var places = new ArrayList<ShardLocation>();
@@ -112,12 +111,11 @@ public record StoredSegment(SegmentRow row, List<byte[]> files) {
     return with(places);
   }
 
-  /// What a shard of it takes in a pack.
+  /// Returns the size of one shard as a pack record.
   public long recordBytes() {
     return segment().shardBytes() - StripeLayout.FILE_HEADER_BYTES + ShardHeader.BYTES;
   }
 
-  /// The same, but its shards lie elsewhere.
   public StoredSegment with(List<ShardLocation> locations) {
     var old = segment();
     var segment = old.withLocations(locations);
@@ -168,7 +166,6 @@ public record StoredSegment(SegmentRow row, List<byte[]> files) {
     return segment().writeId();
   }
 
-  /// The name under which shard `index` was written.
   public String name(int index) {
     return name(segment(), segment().locations().get(index));
   }

@@ -7,7 +7,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Durations in requests and answers (spec: durations).
+/// Tests parsing and formatting of API durations.
 class DurationFormatTest {
   @ParameterizedTest
   @CsvSource({

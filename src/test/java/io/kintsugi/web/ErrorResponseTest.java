@@ -13,7 +13,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/// What leaves the edge (spec: codes).
+/// Tests the mapping from failures to REST error responses.
 class ErrorResponseTest {
   private static final Instant NOW = Instant.parse("2024-01-15T10:30:00.123Z");
 

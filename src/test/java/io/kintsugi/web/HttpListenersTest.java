@@ -23,7 +23,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/// Servers on several addresses, in several instances.
+/// Tests port sharing across addresses and verticle instances.
 @Timeout(60)
 class HttpListenersTest {
   private static final List<String> HOSTS = List.of("127.0.0.1", "::1");
@@ -37,7 +37,7 @@ class HttpListenersTest {
     vertx.close().await();
   }
 
-  /// Answers every request with its own name.
+  /// Responds to every request with its instance name.
   private final class Edge extends VerticleBase {
     private final String name = "edge-" + (edges.size() + 1);
     private final int port;
@@ -66,7 +66,6 @@ class HttpListenersTest {
     vertx.deployVerticle(edge, new DeploymentOptions().setInstances(instances)).await();
   }
 
-  /// Who answers on many connections.
   private Set<String> answerers(String host, int port) {
     var names = new HashSet<String>();
     for (int i = 0; i < 8; i++) {

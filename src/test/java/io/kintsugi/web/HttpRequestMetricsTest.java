@@ -16,7 +16,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// What an edge counts (D3).
+/// Tests the HTTP request counters (D3).
 class HttpRequestMetricsTest {
   private final Vertx vertx = Vertx.vertx();
 
@@ -26,7 +26,7 @@ class HttpRequestMetricsTest {
   }
 
   @Test
-  @DisplayName("D3: many short requests take time together")
+  @DisplayName("D3: sub-millisecond request durations accumulate")
   void whatTakesLessThanAMillisecondCounts() throws Exception {
     var time = new SimulatedTime(VertxEnvironment.of(vertx, new JsonObject()));
     var told = new LinkedBlockingQueue<Usage>();
@@ -39,7 +39,7 @@ class HttpRequestMetricsTest {
         tally.request("GET", 200, 999_000);
       }
       time.pass(Duration.ofSeconds(1));
-      var usage = Objects.requireNonNull(told.poll(20, TimeUnit.SECONDS), "nothing was told");
+      var usage = Objects.requireNonNull(told.poll(20, TimeUnit.SECONDS), "no metrics were published");
       millis += usage.counts().getOrDefault("request_duration_millis_total{method=\"GET\"}", 0L);
     }
     assertThat(millis).isEqualTo(1_999);

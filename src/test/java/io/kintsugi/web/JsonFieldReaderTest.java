@@ -16,7 +16,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// How strictly bodies and queries are read.
+/// Tests validation of request bodies and query parameters.
 class JsonFieldReaderTest {
   private static <T extends @Nullable Object> T read(
       String json, Function<JsonFieldReader, T> reader) {
@@ -43,7 +43,7 @@ class JsonFieldReaderTest {
         refused(
             "{\"scope\":{\"x\":1}}",
             body -> Objects.requireNonNull(body.object("scope")).flag("all"));
-    assertThat(failure.text()).startsWith("scope.x is not known");
+    assertThat(failure.text()).startsWith("scope.x is unknown");
   }
 
   @Test

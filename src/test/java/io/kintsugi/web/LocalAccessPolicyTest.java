@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/// Who may call without a token.
+/// Tests the Host and Origin checks for unauthenticated requests.
 class LocalAccessPolicyTest {
   @ParameterizedTest
   @CsvSource({

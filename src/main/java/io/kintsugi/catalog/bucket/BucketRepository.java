@@ -25,12 +25,12 @@ import java.time.Instant;
 import java.util.ArrayList;
 import org.jspecify.annotations.Nullable;
 
-/// The buckets and how their objects are kept.
+/// Creates, reads, updates and deletes buckets.
 public final class BucketRepository {
   private static final String COLUMNS =
       "name, k, m, class, strategy, on_shortage, created, version, versioning, region";
 
-  /// A bucket as the journal must know it.
+  /// The change log payload for a created or updated bucket.
   public record Noted(
       String name,
       ErasureLayout layout,
@@ -46,7 +46,7 @@ public final class BucketRepository {
   private final int originCount;
   private final String poolStrategy;
 
-  /// @param poolStrategy that new buckets take, unless the pool was changed at run time
+  /// @param poolStrategy the placement strategy of new buckets, unless the pool policy overrides it
   public BucketRepository(Database db, int originCount, String poolStrategy) {
     this.db = db;
     this.originCount = originCount;
@@ -101,8 +101,8 @@ public final class BucketRepository {
   public Future<Bucket> change(ChangeBucket request) {
     BucketValidator.requireChange(request);
     var layout = request.layout();
-    // Another versioning waits for commits into the bucket: once it is answered, nothing that the
-    // old one would have let die can die.
+    // A versioning change waits for running commits, so that no version is overwritten under the
+    // old mode after the response.
     var lock = request.versioning() == null ? "FOR NO KEY UPDATE" : "FOR UPDATE";
     return db.tx(tx -> {
       AdvisoryLocks.take(tx, sound(request.name()));
@@ -130,8 +130,8 @@ public final class BucketRepository {
     });
   }
 
-  /// The lock waits for commits into the bucket, so that the look at what it holds is the last
-  /// word.
+  /// Deletes an empty bucket. The row lock waits for running commits, so the emptiness check cannot
+  /// race with them.
   public Future<EmptyResponse> delete(DeleteBucket request) {
     return db.tx(tx -> {
       AdvisoryLocks.take(tx, sound(request.name()));
@@ -146,7 +146,7 @@ public final class BucketRepository {
     });
   }
 
-  /// Uploads that nobody completed do not keep it: they end with it.
+  /// Open multipart uploads do not prevent deletion; they are aborted.
   private static Future<EmptyResponse> deleteEmpty(
       SqlConnection tx, int bucketId, DeleteBucket request) {
     return Database.run(
@@ -157,7 +157,7 @@ public final class BucketRepository {
         .compose(rows -> {
           if (rows.rowCount() == 0) {
             throw SqlIds.conflict(
-                "bucket-not-empty", "bucket " + request.name() + " still holds objects");
+                "bucket-not-empty", "Cannot delete bucket " + request.name() + ": it is not empty");
           }
           var tick = new ChangeSequencer();
           return MultipartUploadRepository.abandonAll(tx, tick, bucketId, request.name())
@@ -203,7 +203,7 @@ public final class BucketRepository {
 
   private static Row created(RowSet<Row> rows, String name) {
     if (rows.size() == 0) {
-      throw SqlIds.conflict("bucket", "bucket " + name + " exists already");
+      throw SqlIds.conflict("bucket", "Bucket " + name + " already exists");
     }
     return rows.iterator().next();
   }
@@ -228,16 +228,16 @@ public final class BucketRepository {
     if (wanted != null && wanted != version) {
       throw KintsugiException.of(
           FailureCode.PRECONDITION_FAILED,
-          "bucket " + request.name() + " has version " + version + ", not " + wanted,
+          "Cannot update bucket " + request.name() + ": expected version " + wanted + " but found " + version,
           "version",
           String.valueOf(version));
     }
   }
 
-  /// A name that cannot be kept names nothing.
+  /// A name that PostgreSQL cannot store cannot belong to any bucket.
   private static String sound(String name) {
     if (!SqlIds.isSound(name)) {
-      throw SqlIds.noBucket("of that name");
+      throw SqlIds.noBucket("(invalid name)");
     }
     return name;
   }

@@ -8,17 +8,17 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// What a bucket may be called, and how it is kept unless somebody says otherwise.
+/// Validates bucket names and settings, and chooses the default erasure layout.
 @Pure
 public final class BucketValidator {
   private static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]");
 
-  /// Host names have none of these, and buckets are to be parts of some.
+  /// Bucket names must be usable in host names.
   private static final Pattern NO_HOST = Pattern.compile("\\.\\.|\\.-|-\\.");
 
   private static final Pattern IPV4 = Pattern.compile("[0-9]+(\\.[0-9]+){3}");
 
-  /// Buckets of the system's own: no client can make or see another that begins like them.
+  /// Internal buckets. Clients cannot create other names that start with a dot.
   private static final Set<String> SYSTEM = Set.of(".blocks", ".trees");
 
   private static final Set<String> CLASSES = Set.of("critical", "important", "standard");
@@ -48,7 +48,7 @@ public final class BucketValidator {
   }
 
   static @Nullable String warning(ErasureLayout layout) {
-    return layout.m() == 0 ? layout + " survives no loss" : null;
+    return layout.m() == 0 ? "Layout " + layout + " has no redundancy" : null;
   }
 
   public static void requireName(String name) {
@@ -59,8 +59,7 @@ public final class BucketValidator {
                 && !IPV4.matcher(name).matches());
     if (!good) {
       throw SqlIds.invalid(
-          "a bucket's name is 3 to 63 of a-z, 0-9, '.' and '-', begins and ends with a letter or"
-              + " digit, as does what is between dots, and is no IP address");
+          "Invalid bucket name: use 3 to 63 characters from a-z, 0-9, '.' and '-'. Each dot-separated label must start and end with a letter or digit, and the name must not be an IP address.");
     }
   }
 

@@ -2,30 +2,28 @@ package io.kintsugi.catalog.bucket;
 
 import io.kintsugi.core.Pure;
 
-/// Whether the rows are to be counted again for somebody who asks how safe everything is. What
-/// takes no time is counted anew for each; where there are millions of rows, counting takes one
-/// part of the time in ten, and those who ask meanwhile get the last count.
+/// Decides whether to recompute the durability report or reuse the last one. A cheap report is
+/// always recomputed. An expensive one is cached for ten times its query duration.
 @Pure
 enum DurabilityRefreshDecision {
-  /// The last count says nothing of now.
   NEEDED,
-  /// A count is under way that began just now.
+  /// Waits for the query that is already running.
   JOIN,
-  /// The last count will do unless something was found since that leaves less than it told.
+  /// Reuses the last report unless a heal task shows lower redundancy.
   UNLESS_WORSE;
 
-  /// What takes no longer is counted anew for each who asks.
+  /// Queries up to this duration are never cached.
   static final long CHEAP_NANOS = 250_000_000;
 
-  /// Nobody waits for one that takes longer, if he can be told the one before.
+  /// Above this duration, callers get the previous report while a new one is computed.
   static final long LONG_NANOS = 10_000_000_000L;
 
   private static final int REST = 10;
 
-  /// A count of the same origins.
+  /// Decides based on the latest query for the same set of origins.
   ///
-  /// @param ageNanos since it began
-  /// @param tookNanos how long it took; negative while it is under way
+  /// @param ageNanos the time since that query started
+  /// @param durationNanos negative while it is running
   static DurabilityRefreshDecision decide(long ageNanos, long tookNanos) {
     if (tookNanos < 0) {
       return ageNanos > CHEAP_NANOS ? JOIN : NEEDED;

@@ -24,9 +24,11 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// How safe each bucket is (G5). A shard counts if it landed, its origin answers, is ready and
-/// still the same, and no open heal row says it is damaged. Verified is what was read whole: by a
-/// deep scan since the segment was written, or by a heal; never more than that.
+/// Computes how many more losses each bucket can tolerate (G5).
+///
+/// A shard counts if it is durable, has no reported damage, and its origin is reachable, ready and
+/// of the same incarnation. A segment counts as verified only if a deep scan or a heal has read all
+/// of it.
 public final class DurabilityReportQuery {
   private static final String SQL =
       """
@@ -73,8 +75,8 @@ public final class DurabilityReportQuery {
        ORDER BY b.name, x.spare
       """;
 
-  /// Where origins share a failure domain, the loss of that takes all shards that lie there. `$2`
-  /// are the domains of the origins.
+  /// The variant for origins that share failure domains (`$2`), where one loss can take several
+  /// shards.
   private static final String SQL_BY_DOMAIN =
       SQL.replace(
               "), object_spare AS (",
@@ -100,7 +102,8 @@ public final class DurabilityReportQuery {
           .replace("min(sound - k)", "min(least(sound - k, losses))")
           .replace("FROM shard GROUP", "FROM shard LEFT JOIN borne USING (write_id) GROUP");
 
-  /// Of what lies on an origin that is away nothing is known, unless it is known to be damaged.
+  /// Finds, per bucket, the unreachable origins with shards that are not already known to be
+  /// damaged.
   private static final String AWAY =
       """
       SELECT b.name, array_agg(DISTINCT l.origin_id ORDER BY l.origin_id) AS origins
@@ -118,7 +121,6 @@ public final class DurabilityReportQuery {
        GROUP BY b.name
       """;
 
-  /// Whether something was found since that leaves less than was counted.
   private static final String WEAKEST =
       "SELECT min(redundancy) FROM heal_task WHERE state = 'open' AND completed IS NULL";
 
@@ -128,7 +130,7 @@ public final class DurabilityReportQuery {
   private final RuntimeEnvironment env;
   private @Nullable Counting last;
 
-  /// The last one that ended well, if the same origins were there for it as for the latest.
+  /// The last successful computation; cleared when the set of readable origins changes.
   private @Nullable Counting whole;
 
   public DurabilityReportQuery(Database db, RuntimeEnvironment env) {
@@ -136,11 +138,11 @@ public final class DurabilityReportQuery {
     this.env = env;
   }
 
-  /// One look at all rows, under way or done, and the origins that were there for it.
+  /// A running or finished report query and the origins that were readable when it started.
   private static final class Counting {
     final List<OriginState> present;
     final long beganNanos;
-    Future<Standing> outcome = Future.failedFuture("not begun");
+    Future<Standing> outcome = Future.failedFuture("Not started");
     long tookNanos = -1;
 
     Counting(List<OriginState> present, long beganNanos) {
@@ -149,9 +151,8 @@ public final class DurabilityReportQuery {
     }
   }
 
-  /// What is safe now cannot be said without knowing which origins are there now. Where counting
-  /// takes long, the last count is told, with its time, as long as the same origins are there and
-  /// nothing was found that leaves a bucket weaker than any was.
+  /// Returns the report for the currently readable origins. An expensive report is reused while
+  /// those origins are unchanged and no heal task shows lower redundancy than its weakest bucket.
   public Future<Standing> get(GetStanding request) {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins(), ORIGINS_MILLIS)
@@ -177,7 +178,6 @@ public final class DurabilityReportQuery {
         });
   }
 
-  /// Nobody waits for a count that takes longer than people do, if there is one from before.
   private Future<Standing> meanwhile(Future<Standing> running) {
     var before = whole;
     return before == null || before.tookNanos < DurabilityRefreshDecision.LONG_NANOS
@@ -221,14 +221,13 @@ public final class DurabilityReportQuery {
     return counting.outcome;
   }
 
-  /// Origins that can be read now; one that nobody speaks of is not among them.
   private static List<OriginState> present(Origins origins) {
     return origins.origins().stream()
         .filter(origin -> origin.marker().equals("ours") && isReadable(origin.health()))
         .toList();
   }
 
-  /// An origin that was replaced, or moved to another failure domain, is another one.
+  /// An origin's identity changes when it is replaced or moved to another failure domain.
   private static Set<String> names(List<OriginState> origins) {
     return origins.stream()
         .map(origin -> origin.id() + "/" + origin.incarnation() + "/" + origin.domain())
@@ -239,7 +238,7 @@ public final class DurabilityReportQuery {
     return health.equals("healthy") || health.equals("degraded");
   }
 
-  /// What is gathered of one bucket from its rows, one per number of losses survived.
+  /// Accumulates a bucket's result rows, of which there is one per redundancy level.
   private static final class Sum {
     final ErasureLayout layout;
     final Map<String, Long> bySpare = new HashMap<>();
@@ -258,7 +257,7 @@ public final class DurabilityReportQuery {
       if (count == 0) {
         return;
       }
-      // An object of which no segment is known cannot be read.
+      // An object without segments is unreadable.
       int spare = row.getInteger("spare") == null ? -1 : Math.max(-1, row.getInteger("spare"));
       objects += count;
       bytes += row.getLong("bytes");

@@ -7,16 +7,17 @@ import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Whether a bucket keeps versions, and what follows for those that are there when another comes.
+/// The versioning mode of a bucket, which determines what happens to a key's existing versions when
+/// a new one is written.
 @Pure
 public enum VersioningMode {
-  /// Nobody has ever set it: each version replaces the one before.
+  /// Versioning was never configured; each write replaces the previous version.
   NEVER(null),
   ENABLED("Enabled"),
-  /// What is written from now on replaces only what was written without versions.
+  /// A write replaces only the key's null version.
   SUSPENDED("Suspended");
 
-  /// What clients call the version that was written while the bucket kept none.
+  /// The S3 id of the *null version*, which is written while versioning is off or suspended.
   public static final String NULL_ID = "null";
 
   private final @Nullable String word;
@@ -25,11 +26,10 @@ public enum VersioningMode {
     this.word = word;
   }
 
-  /// What becomes of the versions that were there.
+  /// The effect of a new version on the existing versions of its key.
   ///
-  /// @param nullVersion the new one is the null version of its key
-  /// @param past the one that lives on, but is no longer current
-  /// @param dead those that die
+  /// @param nullVersion whether the new version is the null version
+  /// @param superseded the version that is retained as noncurrent
   public record Succession(boolean nullVersion, @Nullable UUID past, List<UUID> dead) {
     public Succession {
       dead = List.copyOf(dead);
@@ -51,7 +51,7 @@ public enum VersioningMode {
     }
   }
 
-  /// What clients call a version in such a bucket.
+  /// Returns the version id shown to clients, or null if the bucket is unversioned.
   public @Nullable String publicId(UUID versionId, boolean nullVersion) {
     return this == NEVER ? null : anyId(versionId, nullVersion);
   }
@@ -60,10 +60,10 @@ public enum VersioningMode {
     return nullVersion ? NULL_ID : SqlIds.hex(versionId);
   }
 
-  /// A version or marker becomes the current one of its key.
+  /// Computes the effect of adding a version or delete marker.
   ///
-  /// @param head the current one until now
-  /// @param pastNull the null version of the key, if it is alive and not the current one
+  /// @param head the current version
+  /// @param noncurrentNull the key's null version if it exists and is not current
   public Succession succeed(@Nullable Head head, @Nullable Head pastNull) {
     if (this == ENABLED) {
       return new Succession(false, head == null ? null : head.versionId(), List.of());

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Buckets, their versioning rules and the durability report.
 @NullMarked
 package io.kintsugi.catalog.bucket;
 

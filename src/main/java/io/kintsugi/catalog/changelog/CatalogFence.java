@@ -15,8 +15,9 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Keeps the catalog from being used while it is not known to be what the origins know, or is known
-/// not to be: then nothing is answered from it, and nothing written into it.
+/// Blocks catalog reads and writes until the catalog is known to match the journal on the origins,
+/// and again if the database is rolled back. Serving a stale catalog could lose acknowledged
+/// writes.
 public final class CatalogFence {
   private static final Logger LOG = LoggerFactory.getLogger(CatalogFence.class);
   private static final Set<String> CODES =
@@ -27,7 +28,8 @@ public final class CatalogFence {
   private final CatalogRollbackDetector progress;
   private GuardState state;
 
-  /// A guard; `guarded` if somebody will come and examine the catalog.
+  /// @param startFenced whether the journal will compare the catalog with the origins and unfence
+  ///     it
   public CatalogFence(
       Database db, RuntimeEnvironment env, CatalogRollbackDetector progress, boolean guarded) {
     this.db = db;
@@ -44,38 +46,38 @@ public final class CatalogFence {
     return older == null ? state : new GuardState("behind", older);
   }
 
-  /// Refuses what needs a catalog in use.
+  /// Throws UNAVAILABLE if the catalog is fenced.
   public void require() {
     var now = state();
     if (!now.isFree()) {
       throw new KintsugiException(
           FailureCode.UNAVAILABLE,
-          "the catalog is not in use (" + now.code() + "): " + now.reason(),
+          "The catalog is fenced (" + now.code() + "): " + now.reason(),
           Map.of("what", "catalog", "code", now.code(), "hint", hint(now.code())));
     }
   }
 
-  /// Refuses what would change a catalog in use.
+  /// Throws CONFLICT unless the catalog is fenced, which protects a live catalog from a rebuild.
   public void requireHeld() {
     if (state.isFree()) {
-      throw SqlIds.conflict("catalog", "the catalog is in use");
+      throw SqlIds.conflict("catalog", "Cannot rebuild the catalog while it is in use");
     }
   }
 
   private static String hint(String code) {
     return switch (code) {
-      case "unexamined" -> "the node is starting; try again";
-      case "other-cluster" -> "restore the database of this cluster, or remove the wrong one";
+      case "unexamined" -> "The node is starting. Try again shortly.";
+      case "other-cluster" -> "Restore this cluster's database, or remove the wrong one.";
       case "forked" ->
-          "'bin/kintsugi rebuild-catalog --from-empty' drops this catalog and takes the origins'";
+          "Run 'bin/kintsugi rebuild-catalog --from-empty' to discard this catalog and rebuild it from the origins.";
       default ->
-          "'bin/kintsugi rebuild-catalog' restores it from the origins; --dry-run shows what";
+          "Run 'bin/kintsugi rebuild-catalog' to restore it from the origins; add --dry-run for a preview.";
     };
   }
 
   public Future<GuardState> set(SetGuard request) {
     if (!CODES.contains(request.code())) {
-      throw SqlIds.invalid("no such state of the guard: " + request.code());
+      throw SqlIds.invalid("Unknown fence state: " + request.code());
     }
     progress.end();
     var id = request.clusterId();
@@ -88,9 +90,9 @@ public final class CatalogFence {
       if (!next.equals(state)) {
         state = next;
         if (next.isFree()) {
-          LOG.info("catalog in use");
+          LOG.info("Catalog unfenced");
         } else {
-          LOG.error("catalog not in use code={} reason={}", next.code(), next.reason());
+          LOG.error("Catalog fenced code={} reason={}", next.code(), next.reason());
         }
         env.bus().publish(CatalogJournalContract.GUARD_MOVED, next);
       }
@@ -98,7 +100,7 @@ public final class CatalogFence {
     });
   }
 
-  /// Only a catalog in which nothing ever happened can become another cluster's.
+  /// Only a catalog with no changes can adopt another cluster id.
   private Future<?> adopt(String clusterId) {
     return db.query(
             "UPDATE cluster SET cluster_id = $1"
@@ -106,7 +108,7 @@ public final class CatalogFence {
             clusterId)
         .map(rows -> {
           if (rows.rowCount() == 0) {
-            throw SqlIds.conflict("cluster", "this catalog is that of another cluster");
+            throw SqlIds.conflict("cluster", "The catalog belongs to a different cluster");
           }
           return rows;
         });

@@ -27,12 +27,12 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The changes in their order, for the journal to read; and waiting until it has them.
+/// Serves the change log to the journal, and notifies or waits for the journal after a change.
 public final class ChangeLogRepository {
   private static final Logger LOG = LoggerFactory.getLogger(ChangeLogRepository.class);
   private static final int MAX = 10_000;
 
-  /// Changes made within this time are hinted at once: a journal's record follows within a second.
+  /// Changes within this window share one notification. They are journaled within a second.
   private static final Duration HINT_DELAY = Duration.ofMillis(200);
 
   private static final String STATE =
@@ -81,13 +81,13 @@ public final class ChangeLogRepository {
     if (request.max() < 1 || request.max() > MAX || request.bytesMax() < 1) {
       throw SqlIds.invalid("max must be 1 to " + MAX);
     }
-    // Who asks for what comes after a change has that one.
+    // The cursor proves that this sequence number was once committed.
     progress.made(request.afterSeq(), progress.known());
     return db.query(READ, request.afterSeq(), request.max() + 1L)
         .compose(rows -> rows.size() == 0 ? end() : Future.succeededFuture(page(request, rows)));
   }
 
-  /// Nothing new: if the catalog ends there, and not before.
+  /// Returns an empty page after checking that a rollback is not the reason it is empty.
   private Future<CatalogJournalContract.Changes> end() {
     var known = progress.known();
     return db.query("SELECT seq FROM clock")
@@ -114,7 +114,7 @@ public final class ChangeLogRepository {
     return new CatalogJournalContract.Changes(changes, false);
   }
 
-  /// Passes on an answer about a change whose shards tell of it until the journal does.
+  /// Schedules a notification to the journal and returns `response` unchanged.
   public <A> A hinted(A response) {
     if (journalled && !hinting) {
       hinting = true;
@@ -128,8 +128,8 @@ public final class ChangeLogRepository {
     return response;
   }
 
-  /// Passes on that a commit was refused, once the journal knows: the shards of a write that was
-  /// refused may lie whole on the origins, and must not be taken for a version.
+  /// Propagates a commit rejection only after it is journaled. Otherwise a rebuild could import the
+  /// rejected write's shards as a version.
   public Future<Committed> refused(Throwable cause) {
     var failure = KintsugiException.from(cause);
     return switch (failure.code()) {
@@ -139,8 +139,8 @@ public final class ChangeLogRepository {
     };
   }
 
-  /// Holds back an answer until whatever was committed before lies on enough origins: nothing else
-  /// would tell of it once the catalog is lost.
+  /// Returns `response` once all committed changes are journaled on enough origins, or fails with
+  /// TIMEOUT.
   public <A> Future<A> reached(A response) {
     if (!journalled) {
       return Future.succeededFuture(response);
@@ -153,13 +153,11 @@ public final class ChangeLogRepository {
         })
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
-          LOG.warn("change not in the journal yet: {}", failure.text());
+          LOG.warn("Change committed but not yet journaled error={}", failure.text());
           return Future.failedFuture(
               new KintsugiException(
                   FailureCode.TIMEOUT,
-                  "it is recorded in the catalog, but not on the origins yet ("
-                      + failure.text()
-                      + "); the same question again is answered once it is",
+                  "The change is committed to the catalog but not yet journaled on the origins (" + failure.text() + "). Retry the request.",
                   Map.of("what", "journal")));
         });
   }

@@ -13,8 +13,11 @@ import java.util.List;
 import java.util.UUID;
 import java.util.stream.Collectors;
 
-/// The last statement of a transaction that changes something: it takes places in the order of all
-/// changes, and writes what bears them. Its lock is held until COMMIT, so nothing may follow it.
+/// Collects the changes of one transaction and appends them to the change log, together with the
+/// version rows that carry their sequence numbers.
+///
+/// Appending locks the global sequence counter until COMMIT, which makes sequence order equal
+/// commit order. It must therefore be the transaction's last statement.
 public final class ChangeSequencer {
   private static final String SQL =
       """
@@ -39,7 +42,6 @@ public final class ChangeSequencer {
       SELECT base FROM tick
       """;
 
-  /// The same where versions die.
   private static final String SQL_WITH_DEATHS =
       SQL.replace(
           ")\nSELECT base",
@@ -74,7 +76,7 @@ public final class ChangeSequencer {
       new UnnestParameters(UnnestParameters.Type.ID, UnnestParameters.Type.INT);
   private boolean written;
 
-  /// A version or delete marker that is born with the latest change.
+  /// A version or delete marker to insert.
   public record Birth(
       UUID versionId,
       int bucketId,
@@ -85,8 +87,8 @@ public final class ChangeSequencer {
       boolean marker,
       boolean nullVersion) {}
 
-  /// Adds a change; what is born or dies next belongs to it. Its place among the changes of this
-  /// tick, from 1.
+  /// Adds a change and returns its 1-based position. Versions added or deleted next get its
+  /// sequence number.
   public int change(String kind, Record body) {
     changes.add(kind, JsonCodec.text(body));
     return changes.size();
@@ -116,7 +118,7 @@ public final class ChangeSequencer {
     deaths.add(versionId, changes.size());
   }
 
-  /// Says that bytes were referred to from now on, though no version was born.
+  /// Marks the catalog as containing data, for changes that add segments but no version.
   public void segmentsWritten() {
     written = true;
   }
@@ -125,7 +127,7 @@ public final class ChangeSequencer {
     return changes.isEmpty();
   }
 
-  /// Answers the seq before the first change.
+  /// Writes the changes and returns the sequence number that precedes the first one.
   public Future<Long> take(SqlConnection connection) {
     var values = births.values(changes.values(changes.size(), written));
     var rows =

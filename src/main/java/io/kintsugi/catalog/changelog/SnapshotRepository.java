@@ -17,9 +17,9 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 
-/// The rows of all tables that a rebuild must bring back, as they are at one moment.
+/// Creates consistent snapshots of the journaled tables, and loads them during a rebuild.
 public final class SnapshotRepository {
-  /// Whatever changes write; what is found out by looking (scans, damage, coverage) is found again.
+  /// Tables whose contents can be rediscovered (scans, damage, coverage) are not included.
   static final List<String> TABLES =
       List.of(
           "bucket",
@@ -44,8 +44,7 @@ public final class SnapshotRepository {
 
   private static final int PAGE_MAX = 10_000;
 
-  /// So much of a table is copied by one statement: nobody waits for ever for a server that says
-  /// nothing, however much there is.
+  /// Limits the duration of one statement, so that a large table does not trigger the idle timeout.
   private static final int BLOCKS_AT_ONCE = 2048;
 
   private static final int CHANGES_AT_ONCE = 10_000;
@@ -53,7 +52,7 @@ public final class SnapshotRepository {
   private static final String BLOCKS =
       "SELECT pg_relation_size($1::text::regclass)" + " / current_setting('block_size')::bigint";
 
-  /// The first changes that are left, so that what stays has no gap.
+  /// Deletes from the start of the log, so that the remainder has no gap.
   private static final String FORGET =
       "DELETE FROM change WHERE seq <= least($1, (SELECT min(seq) FROM change) + $2)";
 
@@ -75,7 +74,7 @@ public final class SnapshotRepository {
     this.guard = guard;
   }
 
-  /// All statements of the transaction see one moment: the seq is that of the rows.
+  /// Copies the tables under repeatable read, so that the rows match the returned sequence number.
   public Future<SnapshotMade> make(MakeSnapshot request) {
     return db.unchanging()
         .tx(tx ->
@@ -96,7 +95,7 @@ public final class SnapshotRepository {
         .compose(rows -> copy(tx, table, before, 0, rows.iterator().next().getLong(0)));
   }
 
-  /// Answers how many rows the snapshot has then.
+  /// Returns the total number of rows in the snapshot so far.
   private static Future<Long> copy(
       SqlConnection tx, String table, long before, long block, long end) {
     if (block >= end) {
@@ -158,7 +157,7 @@ public final class SnapshotRepository {
     var byTable = new LinkedHashMap<String, List<String>>();
     for (var row : request.rows()) {
       if (!TABLES.contains(row.table())) {
-        throw SqlIds.invalid("a snapshot has no table " + row.table());
+        throw SqlIds.invalid("Cannot load snapshot: unknown table " + row.table());
       }
       byTable.computeIfAbsent(row.table(), _ -> new ArrayList<>()).add(row.rowJson());
     }

@@ -1,4 +1,5 @@
-/// Describe this package.
+/// The ordered change log and the snapshots that feed the journal, and the fence that blocks a
+/// stale catalog.
 @NullMarked
 package io.kintsugi.catalog.changelog;
 

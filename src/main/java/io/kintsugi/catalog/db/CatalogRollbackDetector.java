@@ -4,14 +4,15 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import org.jspecify.annotations.Nullable;
 
-/// How far a catalog in use has come, as this process knows. A database that ends before that is an
-/// older state, put in the place of the one in use: whatever was written into it would be lost to
-/// what the origins know, or they to it.
+/// Detects that the database was replaced by an older state, for example by a restore or failover.
+///
+/// Tracks the highest change sequence number this process has seen. A database that reports a lower
+/// one has lost changes, and writing to it would fork its history from the journal.
 public final class CatalogRollbackDetector {
-  /// What was known when the database was asked: answers may overtake one another, and one may come
-  /// after another database was taken into use.
+  /// The detector's state, captured before a query because responses can arrive out of order.
   ///
-  /// @param use how often the catalog was taken into use, or out of it
+  /// @param generation incremented whenever detection is enabled or disabled; results from earlier
+  ///     generations are ignored
   public record Known(long seq, long use) {}
 
   private long use;
@@ -19,13 +20,13 @@ public final class CatalogRollbackDetector {
   private long seq;
   private @Nullable String older;
 
-  /// The catalog is in use from now on, and what it holds is what it must not fall behind.
+  /// Starts detection from the database's current state.
   public void begin() {
     end();
     watched = true;
   }
 
-  /// The catalog is being compared with the origins, or made anew from them: it may go back.
+  /// Suspends detection while the catalog is fenced, since a rebuild may lower the sequence number.
   public void end() {
     use++;
     watched = false;
@@ -37,28 +38,25 @@ public final class CatalogRollbackDetector {
     return new Known(seq, use);
   }
 
-  /// Takes note of a change that was committed.
-  ///
-  /// @param before what was known before it was
+  /// Advances the watermark; `before` must have been captured before the commit.
   public void made(long change, Known before) {
     if (watched && before.use() == use) {
       seq = Math.max(seq, change);
     }
   }
 
-  /// Takes note of where the database ends.
-  ///
-  /// @param asked what was known when it was asked for that
+  /// Compares the database's last sequence number with the watermark captured before it was
+  /// queried.
   public void met(long last, Known asked) {
     if (watched && asked.use() == use && last < asked.seq() && older == null) {
       older =
-          "it ends at change %d, but %d was made: an older state took its place while it was in use"
+          "the database was rolled back while in use: its last change is %d, but change %d was committed"
               .formatted(last, asked.seq());
     }
     made(last, asked);
   }
 
-  /// Why the database must not be used; null if nothing speaks against it.
+  /// Returns a description of the detected rollback, or null if there is none.
   public @Nullable String older() {
     return older;
   }
@@ -67,7 +65,7 @@ public final class CatalogRollbackDetector {
     var why = older;
     if (why != null) {
       throw KintsugiException.of(
-          FailureCode.UNAVAILABLE, "the catalog is not in use: " + why, "what", "behind");
+          FailureCode.UNAVAILABLE, "The catalog is fenced: " + why, "what", "behind");
     }
   }
 }

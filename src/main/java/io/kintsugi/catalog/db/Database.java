@@ -19,15 +19,16 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Statements and transactions. What collides, or loses its connection, is done again a few times:
-/// everything that goes through [#tx] must be idempotent.
+/// Runs statements and transactions on a connection pool and translates their errors. Deadlocks,
+/// serialization failures and lost connections are retried, so the work passed to [#inTransaction]
+/// must be idempotent.
 public final class Database {
   private static final Logger LOG = LoggerFactory.getLogger(Database.class);
   private static final List<Duration> PAUSES =
       List.of(Duration.ofMillis(20), Duration.ofMillis(200), Duration.ofMillis(1000));
 
-  /// Before its first ANALYZE a table is taken for one with many rows of each value, and read whole
-  /// for a handful. These transactions touch few rows by index, however large it grows.
+  /// Forces index access. These transactions touch few rows, but before its first ANALYZE the
+  /// planner would scan an entire table.
   private static final String BEGIN =
       "BEGIN; SET LOCAL enable_seqscan = off; SET LOCAL enable_hashjoin = off;"
           + " SET LOCAL enable_mergejoin = off";
@@ -49,18 +50,18 @@ public final class Database {
     this.begin = begin;
   }
 
-  /// For what is found and done again if a loss of power undoes the last moments of it: it does not
-  /// wait for the disk.
+  /// Returns a view whose commits do not wait for the disk, for work that is redone if lost in a
+  /// power failure.
   public Database relaxed() {
     return with("synchronous_commit = off");
   }
 
-  /// For many transactions whose statements find every row by its key: there is but one way to go.
+  /// Returns a view that caches plans, for frequent transactions that access rows only by key.
   public Database keyed() {
     return with("plan_cache_mode = force_generic_plan");
   }
 
-  /// For transactions that read for long: all their statements see the moment of the first one.
+  /// Returns a view whose transactions read from a single snapshot.
   public Database unchanging() {
     return with("transaction_isolation = 'repeatable read'");
   }
@@ -73,19 +74,17 @@ public final class Database {
     return progress;
   }
 
-  /// One statement that is a transaction of its own and may be repeated.
+  /// Runs one idempotent statement in its own transaction.
   public Future<RowSet<Row>> query(String sql, @Nullable Object... values) {
     return repeated(_ -> current(run(pool, sql, values)), new Attempts());
   }
 
-  /// The segments of a version or part that hold something from byte `first` to byte `last`; they
-  /// never change, but for where their shards lie.
+  /// Returns the segments of a version or part that overlap the inclusive byte range.
   public Future<List<Segment>> segments(UUID owner, long first, long last) {
     return repeated(
         _ -> current(SegmentRowMapper.ofOwner(pool, owner, first, last)), new Attempts());
   }
 
-  /// An answer of an older state tells nothing.
   private <T> Future<T> current(Future<T> response) {
     return response.map(told -> {
       progress.requireCurrent();
@@ -97,7 +96,8 @@ public final class Database {
     return repeated(attempts -> attempt(work, attempts), new Attempts());
   }
 
-  /// A transaction that would do something twice if it were repeated.
+  /// Runs a non-idempotent transaction. It is retried once, and only after a conflict rolled it
+  /// back.
   public <T> Future<T> once(Function<SqlConnection, Future<T>> work) {
     var attempts = new Attempts();
     return attempt(work, attempts)
@@ -108,19 +108,19 @@ public final class Database {
         .recover(cause -> told(cause, attempts));
   }
 
-  /// From here on a transaction finds rows by more than their keys: a plan that was kept may have
-  /// been made when there were few of them.
+  /// Disables cached plans for the rest of the transaction, as they may date from nearly empty
+  /// tables.
   public static void planAnew(SqlConnection tx) {
     tx.query("SET LOCAL plan_cache_mode = force_custom_plan").execute();
   }
 
-  /// From here on a transaction finds rows by their keys alone, as all of [#keyed] do.
+  /// Enables cached plans for the rest of the transaction, which must access rows only by key.
   public static void planOnce(SqlConnection tx) {
     tx.query("SET LOCAL plan_cache_mode = force_generic_plan").execute();
   }
 
-  /// From here on a transaction takes the first rows of many in the order of an index: with figures
-  /// from a time when there were few, all of them would be gathered and sorted for that.
+  /// Disables bitmap scans for the rest of the transaction. With stale statistics, `ORDER BY ...
+  /// LIMIT` would otherwise fetch and sort all rows.
   public static void inOrder(SqlClient tx) {
     tx.query("SET LOCAL enable_bitmapscan = off").execute();
   }
@@ -129,7 +129,6 @@ public final class Database {
     return client.preparedQuery(sql).execute(Tuple.from(values));
   }
 
-  /// How one transaction goes, over all its attempts.
   private static final class Attempts {
     int count;
     boolean unknown;
@@ -154,11 +153,11 @@ public final class Database {
     var trouble = SqlErrorKind.of(cause);
     var failure = SqlErrorKind.failure(cause, attempts.unknown);
     if (trouble == SqlErrorKind.BUG) {
-      LOG.atError().setCause(cause).addKeyValue("code", failure.code()).log("statement failed");
+      LOG.atError().setCause(cause).addKeyValue("code", failure.code()).log("SQL statement failed");
     } else if (trouble != SqlErrorKind.OURS) {
       LOG.atWarn()
           .addKeyValue("code", failure.code())
-          .log("database trouble={} cause={}", trouble, cause.getMessage());
+          .log("Database operation failed kind={} error={}", trouble, cause.getMessage());
     }
     return Future.failedFuture(failure);
   }
@@ -170,7 +169,7 @@ public final class Database {
     return promise.future();
   }
 
-  /// BEGIN is not waited for: it travels with the first statements.
+  /// BEGIN is pipelined with the first statements to save a round trip.
   private <T> Future<T> attempt(Function<SqlConnection, Future<T>> work, Attempts attempts) {
     return pool.getConnection()
         .compose(connection -> {
@@ -184,7 +183,8 @@ public final class Database {
         });
   }
 
-  /// A transaction that waited for its connection may have got one to an older state.
+  /// Checks for a rollback again, since one may have been detected while waiting for the
+  /// connection.
   private <T> Future<T> begin(Function<SqlConnection, Future<T>> work, SqlConnection connection) {
     try {
       progress.requireCurrent();
@@ -194,7 +194,7 @@ public final class Database {
     }
   }
 
-  /// Once COMMIT is on its way, only its answer tells whether the change was made.
+  /// The outcome is in doubt from sending COMMIT until its response arrives.
   private static <T> Future<T> commit(SqlConnection connection, T result, Attempts attempts) {
     attempts.unknown = true;
     return connection

@@ -5,7 +5,7 @@ import io.kintsugi.contract.model.Severity;
 import io.kintsugi.core.Pure;
 import java.util.List;
 
-/// Priorities and severities as the numbers they are kept as.
+/// Converts priorities and severities to and from the integers stored in the database.
 @Pure
 public final class PriorityCodec {
   private static final List<Priority> ALL = List.of(Priority.values());

@@ -5,8 +5,8 @@ import io.vertx.core.Promise;
 import java.util.ArrayDeque;
 import java.util.function.Supplier;
 
-/// Work done one after another. Commits and what waits for them (renewing or closing a session)
-/// take turns here: in PostgreSQL a stream of overlapping share locks would starve the waiter.
+/// Runs asynchronous tasks one at a time, in order. Commits share a queue with session renewal and
+/// closing, which their overlapping shared row locks would otherwise starve.
 public final class SerialTaskQueue {
   private final ArrayDeque<Runnable> waiting = new ArrayDeque<>();
   private boolean busy;

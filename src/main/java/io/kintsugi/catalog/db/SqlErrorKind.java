@@ -13,19 +13,18 @@ import java.net.UnknownHostException;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/// What a failed statement means for the one who asked. The text of the database stays in the log.
+/// Classifies database errors for retrying and for reporting to callers. PostgreSQL's own message
+/// is only logged.
 enum SqlErrorKind {
-  /// An answer of ours, not of the database.
+  /// A failure raised by catalog code.
   OURS,
-  /// Two transactions met; nothing was done, and doing it again is right.
+  /// The transaction was rolled back because of a concurrent one and can be retried.
   COLLISION,
-  /// The connection went away in the middle: what it was doing may or may not have been done.
+  /// The connection broke, so the statement may or may not have been executed.
   LOST,
-  /// The database cannot be reached, or takes nobody in.
+  /// The database is unreachable or rejects connections or writes.
   DOWN,
-  /// An id that must be new was there already.
   DUPLICATE,
-  /// A fault of this program.
   BUG;
 
   private static final String DISK_FULL = "53100";
@@ -39,9 +38,9 @@ enum SqlErrorKind {
       case ClosedConnectionException _ -> LOST;
       case ConnectException _, NoRouteToHostException _, UnknownHostException _ -> DOWN;
       case TimeoutException _, ConnectionPoolTooBusyException _ -> DOWN;
-      // Such as a reset: the server died, perhaps after it had done what it was asked.
+      // For example a connection reset, possibly after the statement was executed.
       case IOException _ -> LOST;
-      // How the client says that an answer will not come any more.
+      // The client fails pending requests with this exception.
       case VertxException _ -> LOST;
       default -> BUG;
     };
@@ -52,13 +51,13 @@ enum SqlErrorKind {
     if (state == null || state.length() != 5) {
       return BUG;
     }
-    // Being refused at the door is final for the connection, whatever the reason.
+    // A fatal error ends the connection regardless of its SQLSTATE.
     boolean fatal = "FATAL".equals(pg.getSeverity()) || "PANIC".equals(pg.getSeverity());
     return switch (state) {
       case "40001", "40P01" -> COLLISION;
       case "23505" -> DUPLICATE;
       case "57P01", "57P02" -> LOST;
-      // Its disk may be full, or another server takes over.
+      // Caused by a full disk or a failover.
       case READ_ONLY -> DOWN;
       default ->
           switch (state.substring(0, 2)) {
@@ -68,9 +67,9 @@ enum SqlErrorKind {
     };
   }
 
-  /// What the asker is told.
+  /// Converts an error to the failure returned to the caller.
   ///
-  /// @param unknown a COMMIT was sent and its outcome never seen
+  /// @param commitInDoubt whether a COMMIT was sent without receiving its result
   static KintsugiException failure(Throwable cause, boolean unknown) {
     if (cause instanceof KintsugiException failure) {
       return failure;
@@ -78,32 +77,32 @@ enum SqlErrorKind {
     if (unknown) {
       return KintsugiException.of(
           FailureCode.TIMEOUT,
-          "the connection to the database was lost; whether the change was made is unknown");
+          "The database connection was lost during commit; the outcome is unknown");
     }
     return switch (of(cause)) {
       case OURS, BUG ->
-          KintsugiException.of(FailureCode.INTERNAL_ERROR, "internal error in the catalog");
+          KintsugiException.of(FailureCode.INTERNAL_ERROR, "Internal catalog error; see the server log");
       case COLLISION ->
-          KintsugiException.of(FailureCode.UNAVAILABLE, "too many changes to the same rows");
+          KintsugiException.of(FailureCode.UNAVAILABLE, "Too many concurrent updates to the same catalog rows. Try again.");
       case DUPLICATE ->
           KintsugiException.of(
-              FailureCode.CONFLICT, "an id that must be new exists already", "what", "id");
+              FailureCode.CONFLICT, "A catalog entry with this id already exists", "what", "id");
       case LOST ->
           KintsugiException.of(
-              FailureCode.UNAVAILABLE, "the connection to the database was lost; try again");
+              FailureCode.UNAVAILABLE, "The database connection was lost. Try again.");
       case DOWN ->
           KintsugiException.of(
               FailureCode.UNAVAILABLE,
               cause instanceof PgException pg && DISK_FULL.equals(pg.getSqlState())
-                  ? "the disk of the database is full"
-                  : "the database cannot be reached (" + why(cause) + ")");
+                  ? "The database disk is full"
+                  : "The database is unavailable (" + why(cause) + ")");
     };
   }
 
   private static String why(Throwable cause) {
     return switch (cause) {
-      case PgException pg when READ_ONLY.equals(pg.getSqlState()) -> "it takes no changes now";
-      case PgException pg -> "it refuses connections, SQLSTATE " + pg.getSqlState();
+      case PgException pg when READ_ONLY.equals(pg.getSqlState()) -> "read-only mode";
+      case PgException pg -> "rejected with SQLSTATE " + pg.getSqlState();
       case ConnectException _ -> "connection refused";
       case UnknownHostException _ -> "unknown host";
       case TimeoutException _ -> "timeout";

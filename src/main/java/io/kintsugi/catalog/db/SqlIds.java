@@ -10,8 +10,8 @@ import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Ids and texts as PostgreSQL keeps them. The 32 hex digits of an id are kept as a uuid, whose
-/// order is the same.
+/// Converts ids and validates text for storage in PostgreSQL. An id of 32 hex digits is stored as a
+/// `uuid`, which sorts the same way.
 @Pure
 public final class SqlIds {
   private static final HexFormat HEX = HexFormat.of();
@@ -19,16 +19,16 @@ public final class SqlIds {
 
   private SqlIds() {}
 
-  /// Reads an id of ours that a neighbour passed on.
+  /// Parses an internal id; throws INVALID_REQUEST if it is malformed.
   public static UUID uuid(String hex) {
     if (!WriteId.isValid(hex)) {
-      throw invalid("'" + hex + "' is not an id of 32 hex digits");
+      throw invalid("Invalid id '" + hex + "': expected 32 hex digits");
     }
     return new UUID(
         HexFormat.fromHexDigitsToLong(hex, 0, 16), HexFormat.fromHexDigitsToLong(hex, 16, 32));
   }
 
-  /// Reads an id that a client may have made up; null if it cannot name anything.
+  /// Parses a client-supplied id; returns null if it is malformed.
   public static @Nullable UUID uuidOrNull(String hex) {
     return WriteId.isValid(hex) ? uuid(hex) : null;
   }
@@ -38,7 +38,7 @@ public final class SqlIds {
         + HEX.toHexDigits(id.getLeastSignificantBits());
   }
 
-  /// Reads `<word>-<n>`; null if it is not of that form.
+  /// Returns `n` from an id of the form `<type>-<n>`, or null if it has another form.
   public static @Nullable Long number(String word, String id) {
     var start = word + "-";
     if (!id.startsWith(start) || id.length() > start.length() + 18) {
@@ -51,11 +51,11 @@ public final class SqlIds {
 
   public static void requireKey(String key) {
     if (key.isEmpty()) {
-      throw invalid("the key is empty");
+      throw invalid("The key must not be empty");
     }
     requireText("key", key);
     if (key.getBytes(StandardCharsets.UTF_8).length > KEY_BYTES_MAX) {
-      throw invalid("the key is longer than " + KEY_BYTES_MAX + " bytes");
+      throw invalid("The key is longer than " + KEY_BYTES_MAX + " bytes");
     }
   }
 
@@ -66,19 +66,20 @@ public final class SqlIds {
     });
   }
 
-  /// PostgreSQL keeps no NUL, and a lone surrogate would silently become a question mark.
+  /// Rejects NUL, which PostgreSQL cannot store, and unpaired surrogates, which would silently
+  /// become `?`.
   public static void requireText(String what, @Nullable String text) {
     if (text != null && !isSound(text)) {
-      throw invalid("the " + what + " holds a NUL or is not well-formed Unicode");
+      throw invalid("Invalid " + what + ": contains a NUL character or malformed Unicode");
     }
   }
 
-  /// The same of what was written as JSON, where such characters are escaped.
+  /// Like [#requireText], but also rejects a JSON-escaped NUL.
   public static void requireSound(String what, String json) {
     requireText(what, json);
-    // Behind an escaped backslash it is no character.
+    // Remove escaped backslashes first, because they do not start an escape sequence.
     if (json.replace("\\\\", "").contains("\\u0000")) {
-      throw invalid("the " + what + " holds a NUL");
+      throw invalid("Invalid " + what + ": contains a NUL character");
     }
   }
 
@@ -111,7 +112,7 @@ public final class SqlIds {
   }
 
   public static KintsugiException noBucket(String name) {
-    return notFound("bucket", "no bucket " + name);
+    return notFound("bucket", "Bucket " + name + " does not exist");
   }
 
   public static KintsugiException conflict(String what, String message) {

@@ -4,8 +4,8 @@ import io.kintsugi.core.Pure;
 import java.util.Comparator;
 import org.jspecify.annotations.Nullable;
 
-/// The order of keys: by their UTF-8 bytes, which is the order of their code points. A Java string
-/// compares otherwise where surrogates meet characters from U+E000 on.
+/// Compares keys and computes range bounds in UTF-8 byte order, which equals code point order.
+/// `String.compareTo` differs for surrogates versus characters from U+E000.
 @Pure
 public final class SqlKeyOrder {
   public static final Comparator<String> BY_CODE_POINT = SqlKeyOrder::compare;
@@ -29,7 +29,8 @@ public final class SqlKeyOrder {
     return Integer.compare(a.length(), b.length());
   }
 
-  /// The least text behind every text that begins with `prefix`; null if there is none.
+  /// Returns the smallest string greater than all strings with this prefix, or null if there is
+  /// none.
   public static @Nullable String behind(String prefix) {
     int end = prefix.length();
     while (end > 0) {
@@ -43,7 +44,7 @@ public final class SqlKeyOrder {
     return null;
   }
 
-  /// The least text behind `key`: no text holds a NUL.
+  /// Returns the smallest key greater than `key`, given that keys contain no NUL.
   public static String after(String key) {
     return key + '\u0001';
   }

@@ -1,11 +1,11 @@
 package io.kintsugi.catalog.db;
 
-/// Two transactions met in a way that the database does not call a collision: the one who sees it
-/// begins again.
+/// Signals a race that PostgreSQL does not report as an error, so that [Database] retries the
+/// transaction.
 public final class TransactionConflictException extends RuntimeException {
   private static final long serialVersionUID = 1L;
 
   public TransactionConflictException() {
-    super("met another transaction", null, false, false);
+    super("Conflict with a concurrent transaction", null, false, false);
   }
 }

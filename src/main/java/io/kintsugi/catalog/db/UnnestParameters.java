@@ -7,9 +7,10 @@ import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Rows to be sent as one array per column, for `unnest`: one statement whatever their number.
+/// Collects rows as one array parameter per column, so that a single statement with `unnest` can
+/// process any number of them.
 public final class UnnestParameters {
-  /// What a column holds.
+  /// The SQL type of a column.
   public enum Type {
     ID,
     INT,
@@ -44,7 +45,7 @@ public final class UnnestParameters {
 
   public void add(@Nullable Object... values) {
     if (values.length != columns.size()) {
-      throw new IllegalArgumentException(values.length + " values for " + columns.size());
+      throw new IllegalArgumentException("Expected " + columns.size() + " values but got " + values.length);
     }
     for (int i = 0; i < values.length; i++) {
       columns.get(i).add(values[i]);
@@ -59,7 +60,7 @@ public final class UnnestParameters {
     return columns.getFirst().size();
   }
 
-  /// The columns as arrays, in order, behind whatever goes before.
+  /// Returns the `leading` parameters followed by the column arrays.
   public Object[] values(Object... before) {
     var values = new Object[before.length + columns.size()];
     System.arraycopy(before, 0, values, 0, before.length);

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Database access shared by the repositories: transactions, retries, locks and type conversion.
 @NullMarked
 package io.kintsugi.catalog.db;
 

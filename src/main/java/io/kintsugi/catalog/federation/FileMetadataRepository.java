@@ -16,8 +16,8 @@ import io.vertx.sqlclient.Row;
 import java.time.Instant;
 import java.util.ArrayList;
 
-/// What was once read of plain files, and which roots their origins had. Both were found out by
-/// looking, and are found again: the journal does not have them.
+/// Stores the checksums of federated files and the root identities of their origins. Both can be
+/// read again from the origins, so they are not journaled.
 public final class FileMetadataRepository {
   private static final int NAMES_MAX = 20_000;
   static final String COLUMNS =
@@ -58,8 +58,8 @@ public final class FileMetadataRepository {
         row.getString(7));
   }
 
-  /// Other bytes under the same size and time are rot: what was there before stays known, and the
-  /// tag with which it was read last.
+  /// Saves a file's checksum. A different checksum with unchanged size and modification time is
+  /// recorded as corruption, and the expected checksum is retained.
   public Future<FileRecord> save(SaveFileRecord request) {
     SqlIds.requireText("path", request.path());
     var stamp = request.stamp();

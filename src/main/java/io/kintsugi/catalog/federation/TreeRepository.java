@@ -25,18 +25,19 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// Federated buckets as they were defined. They share their names with all other buckets.
+/// Stores the definitions of federated buckets (trees), which share a namespace with regular
+/// buckets.
 public final class TreeRepository {
   private static final String COLUMNS = "name, definition::text, created, version";
   private static final int USUAL_COPIES = 2;
 
-  /// One name is given at a time, whatever kind of bucket it is for.
+  /// Serializes the creation of trees and buckets with the same name.
   private static final String CLAIM_NAME = "SELECT pg_advisory_xact_lock(hashtextextended($1, 7))";
 
-  /// What is said of a tree.
+  /// The JSON in the `definition` column.
   ///
-  /// @param replicationFactor null: nobody could say it yet when this was kept
-  /// @param care null: nothing was
+  /// @param replicationFactor null in definitions that predate the setting
+  /// @param maintenance null if not configured
   private record Said(
       List<Source> sources,
       String conflicts,
@@ -58,13 +59,14 @@ public final class TreeRepository {
     this.db = db;
   }
 
-  /// The first statement of whoever makes a bucket: fails with CONFLICT if a tree has the name.
+  /// Locks the name and fails with CONFLICT if a tree has it. Must run first when creating a
+  /// bucket.
   public static Future<?> requireNone(SqlConnection tx, String name) {
     return Database.run(tx, CLAIM_NAME, name)
         .compose(_ -> Database.run(tx, "SELECT FROM tree WHERE name = $1", name))
         .map(rows -> {
           if (rows.size() > 0) {
-            throw SqlIds.conflict("bucket", "bucket " + name + " exists already");
+            throw SqlIds.conflict("bucket", "Bucket " + name + " already exists");
           }
           return rows;
         });
@@ -88,7 +90,7 @@ public final class TreeRepository {
             .compose(rows -> {
               if (rows.size() > 0) {
                 throw SqlIds.conflict(
-                    "bucket", "bucket " + name + " exists already, with objects of" + " its own");
+                    "bucket", "Cannot create tree " + name + ": a regular bucket with this name already exists");
               }
               return Database.run(tx, "SELECT " + COLUMNS + " FROM tree WHERE name = $1", name);
             })
@@ -102,9 +104,9 @@ public final class TreeRepository {
     if (wanted != null && (old == null || wanted != old.version())) {
       throw KintsugiException.of(
           FailureCode.PRECONDITION_FAILED,
-          "tree " + request.name() + (old == null ? " is not there" : " was changed meanwhile"));
+          "Cannot update tree " + request.name() + (old == null ? ": it does not exist" : ": it was modified concurrently"));
     }
-    // Saved again after a lost answer, it is answered the same.
+    // An unchanged definition retains its version, which makes retries idempotent.
     if (old != null
         && old.sources().equals(request.sources())
         && old.conflicts().equals(request.conflicts())
@@ -161,7 +163,7 @@ public final class TreeRepository {
         });
   }
 
-  /// Asked again, it finds nothing to do.
+  /// Deletes a tree if it exists.
   public Future<EmptyResponse> drop(DropTree request) {
     return db.tx(tx ->
         drop(tx, request)
@@ -196,7 +198,6 @@ public final class TreeRepository {
         tree.version());
   }
 
-  /// Names of the trees that lie on an origin.
   public static Future<List<String>> on(SqlConnection tx, String originId) {
     return Database.run(
             tx,

@@ -16,8 +16,8 @@ import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.Objects;
 
-/// How far the files of federated buckets are verified, and which are rotten. As what was read of
-/// files, it was found out by looking and is found again: the journal does not have it.
+/// Stores the verification progress of federated buckets and lists their corrupt files. This state
+/// can be rediscovered, so it is not journaled.
 public final class TreeVerificationRepository {
   private static final int PAGE_MAX = 1_000;
 
@@ -46,7 +46,7 @@ public final class TreeVerificationRepository {
             json)
         .map(rows -> {
           if (rows.rowCount() == 0) {
-            throw SqlIds.conflict("lease", "another node verifies it");
+            throw SqlIds.conflict("lease", "Another node is verifying tree " + request.verification().bucket());
           }
           return new EmptyResponse();
         });
@@ -78,7 +78,8 @@ public final class TreeVerificationRepository {
         });
   }
 
-  /// Nothing is said of a file of which that state is known already.
+  /// Stores an unverified checksum, unless a record with the same size and modification time
+  /// exists.
   public Future<FileRecord> expect(SaveFileRecord request) {
     SqlIds.requireText("path", request.path());
     var stamp = request.stamp();

@@ -27,14 +27,15 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What was done to keys of federated buckets and has not reached each of their origins. Whatever
-/// is left when those who did it are done is in the journal: a file that was deleted must not come
-/// back with its origin, though the catalog was lost meanwhile.
+/// Stores writes and deletes in federated buckets that have not reached every origin.
+///
+/// An intent that is still pending when its request ends is journaled. Otherwise, after losing the
+/// catalog, a deleted file could reappear when its origin returns.
 public final class WriteIntentRepository {
   private static final int KEYS_MAX = 20_000;
   private static final int PAGE_MAX = 1000;
 
-  /// Longer than whoever opened a deed, or was handed one, works on it.
+  /// Both leases exceed the time a node works on an intent.
   private static final String WORK = "interval '2 minutes'";
 
   private static final String HANDED = "interval '1 minute'";
@@ -42,7 +43,7 @@ public final class WriteIntentRepository {
   private static final String COLUMNS =
       "deed_id, tree, key, kind, sha256, size_bytes, made, open, places::text, prior::text";
 
-  /// One key is dealt with at a time.
+  /// Serializes operations on one key.
   private static final String CLAIM_KEY =
       "SELECT pg_advisory_xact_lock(hashtextextended($1 || '/' || $2, 11))";
 
@@ -86,9 +87,9 @@ public final class WriteIntentRepository {
           + " size_bytes = excluded.size_bytes, modified = excluded.modified, tag = excluded.tag,"
           + " sha256 = excluded.sha256, verified = excluded.verified, rot_sha256 = NULL";
 
-  /// The places of a deed, as they are kept.
+  /// The stored form of an intent's pending replicas.
   ///
-  /// @param node that works on it, in this life of its process; null: nobody does, or nobody said
+  /// @param node the node working on the intent, or null if there is none or it is unknown
   private record Places(List<Place> places, @Nullable String node, @Nullable String life) {
     Places {
       places = List.copyOf(places);
@@ -99,12 +100,12 @@ public final class WriteIntentRepository {
     }
   }
 
-  /// What is recorded of a key when something new is done to it.
+  /// A key's intent at the time a new one is opened.
   ///
-  /// @param prior what holds if the new deed does not take place
+  /// @param undoJson the intent to restore if the new one is undone
   private record Old(Deed deed, @Nullable String prior) {}
 
-  /// What a change of the journal says of a deed that is over.
+  /// The change log payload for a completed intent.
   public record Ended(String tree, String key, String id) {}
 
   private final Database db;
@@ -128,7 +129,7 @@ public final class WriteIntentRepository {
             .compose(old -> opened(tx, request, old)));
   }
 
-  /// The deed of the key so far; null: none.
+  /// Returns the key's intent or null. Fails with CONFLICT if it cannot be replaced yet.
   private static Future<@Nullable Old> standing(SqlConnection tx, OpenDeed request) {
     return Database.run(
             tx,
@@ -143,14 +144,14 @@ public final class WriteIntentRepository {
           }
           var row = rows.iterator().next();
           var deed = deed(row);
-          // Nothing is written over what may have been written: if it failed, too, nobody could
-          // tell which of the two was there before.
+          // Never replace an open intent with another open one: if that failed too, the key's
+          // previous state would be unknown.
           boolean busy = row.getBoolean(10) || request.open();
           if (deed.open() && busy && !deed.id().equals(request.id())) {
             throw SqlIds.conflict(
-                "key-busy", request.key() + " is being written by somebody else; try again");
+                "key-busy", "Another write to key " + request.key() + " is in progress. Try again.");
           }
-          // Of one that is open nobody knows whether it holds: the one before it does.
+          // An open intent may not have taken effect, so an undo restores its predecessor.
           return new Old(deed, deed.open() ? row.getString(9) : JsonCodec.text(deed));
         });
   }
@@ -176,8 +177,8 @@ public final class WriteIntentRepository {
         .map(rows -> deed(rows.iterator().next()));
   }
 
-  /// What was known of files on silent origins; and of those that are about to be replaced nothing
-  /// is known any more.
+  /// Adds the last known fingerprint to unobserved replicas, and deletes the checksums of files
+  /// about to be overwritten.
   private static Future<List<Place>> completed(
       SqlConnection tx, List<Place> places, @Nullable Old old) {
     var all = new ArrayList<Place>();
@@ -332,8 +333,7 @@ public final class WriteIntentRepository {
         Places.text(deed.places()));
   }
 
-  /// Whatever was noted of the key before: a deed that another took the place of has no end of its
-  /// own.
+  /// Deletes the key's intent regardless of its id, because a superseded intent logs no completion.
   public static Future<?> end(SqlConnection tx, Ended ended) {
     return Database.run(
         tx, "DELETE FROM tree_deed WHERE tree = $1 AND key = $2", ended.tree(), ended.key());

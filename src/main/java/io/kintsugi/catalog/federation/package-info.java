@@ -1,4 +1,5 @@
-/// Describe this package.
+/// Metadata of federated buckets: definitions, file checksums, verification progress and write
+/// intents.
 @NullMarked
 package io.kintsugi.catalog.federation;
 

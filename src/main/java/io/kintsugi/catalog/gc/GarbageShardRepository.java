@@ -19,14 +19,15 @@ import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
 import java.util.UUID;
 
-/// Shards that nobody needs any more, from the end of the grace to the word of their origin that
-/// they are gone. A dead segment and its version stay as long as anything may lie somewhere in
-/// their name, so that what a stale origin brings back is known for what it is.
+/// Tracks unreferenced shards until their origin confirms their deletion.
+///
+/// The rows of a deleted segment and its version remain as tombstones while any of its shards may
+/// exist, so that data on a returning origin is recognized as deleted.
 public final class GarbageShardRepository {
   private static final int PAGE_MAX = 1000;
 
-  /// A segment is retired only once its commit cannot be asked for again: else a commit whose
-  /// answer was lost could be taken for a new one.
+  /// A segment is retired only once its session can no longer retry the commit. A retry would
+  /// otherwise look like a new write.
   private static final String DUE =
       """
       SELECT s.write_id FROM segment s
@@ -57,8 +58,8 @@ public final class GarbageShardRepository {
       ON CONFLICT DO NOTHING
       """;
 
-  /// Of origins that were removed or replaced since: what lay there is out of anybody's reach. From
-  /// one life of an origin to the next by the index, not over all that waits to be removed.
+  /// Finds garbage shards of removed or replaced origins, which can no longer be deleted. Uses a
+  /// skip scan over incarnations to avoid reading every row.
   static final String OUT_OF_REACH =
       """
       WITH RECURSIVE place AS (
@@ -105,7 +106,7 @@ public final class GarbageShardRepository {
       RETURNING r.container, r.since
       """;
 
-  /// A pack into which no row points any more was the last time needed when its last shard died.
+  /// Makes packs without references orphan candidates, dated from the deletion of their last shard.
   private static final String NOTE_EMPTIED =
       """
       INSERT INTO unreferenced (origin_id, name, first_seen)
@@ -200,8 +201,8 @@ public final class GarbageShardRepository {
         });
   }
 
-  /// Segments are locked first: of two origins that confirm at once, the second sees what the first
-  /// took away.
+  /// Removes the rows of deleted shards. Locks the segments first, so that the last of several
+  /// concurrent confirmations sees the others and purges the tombstones.
   public Future<EmptyResponse> confirm(ConfirmGone request) {
     requireMax(request.remnants().size());
     var grid =

@@ -7,9 +7,10 @@ import io.kintsugi.contract.catalog.CatalogGcContract.HoldCollection;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 
-/// The right to collect, which one has at a time. It runs on PostgreSQL's clock.
+/// Manages the lease that limits garbage collection to one node at a time. Expiry uses PostgreSQL's
+/// clock.
 public final class GcLeaseRepository {
-  /// Whoever has it renews it, unless somebody else took it over meanwhile.
+  /// Renews the holder's lease, or takes over an expired one with a new epoch.
   private static final String HOLD =
       """
       INSERT INTO lease AS l (name, holder, epoch, lease_until)
@@ -66,13 +67,13 @@ public final class GcLeaseRepository {
         });
   }
 
-  /// The first statement of whatever hands out or moves something: until its transaction ends,
-  /// nobody else can come to collect.
+  /// Checks the epoch and blocks a takeover until the transaction ends. Must be the first statement
+  /// of a transaction that depends on the lease.
   static Future<Void> require(SqlConnection tx, long epoch) {
     return Database.run(tx, CHECK, epoch)
         .compose(rows ->
             rows.size() == 0
-                ? Future.failedFuture(SqlIds.conflict("lease", "somebody else may collect by now"))
+                ? Future.failedFuture(SqlIds.conflict("lease", "The GC lease has expired or was taken over by another node"))
                 : Future.succeededFuture());
   }
 }

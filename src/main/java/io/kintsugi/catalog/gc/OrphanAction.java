@@ -2,37 +2,34 @@ package io.kintsugi.catalog.gc;
 
 import io.kintsugi.core.Pure;
 
-/// What is to become of a name that was seen without a row.
+/// The next step for an orphan candidate. An orphan is marked for deletion after a grace period,
+/// then quarantined, and deleted after a second grace period.
 @Pure
 enum OrphanAction {
-  /// A row speaks of it, and it lies where the row says.
+  /// The file is referenced and was never marked, so it is not an orphan.
   FORGET,
-  /// A row speaks of it, but it is on its way to quarantine, or there.
+  /// The file is referenced but already marked or quarantined.
   RESTORE,
-  /// Nobody's: from now on nothing may come to point to it.
+  /// Marks the file for deletion, which blocks new references.
   CONDEMN,
-  /// Condemned, but somebody is at work who does not know that.
+  /// The file is marked, but a transaction that predates the mark is still running.
   CONDEMNED_LATELY,
-  /// Nobody's, and everybody knows: into quarantine.
+  /// Moves the marked file to quarantine.
   QUARANTINE,
-  /// Still nobody's: away.
+  /// Deletes the file from quarantine.
   REMOVE,
-  /// Its write could still be committed.
+  /// The file's write session could still commit it.
   MAY_BE_COMMITTED,
-  /// Seen too short a time ago.
+  /// The grace period since the file was first seen has not elapsed.
   SEEN_LATELY,
-  /// In quarantine too short a time.
+  /// The quarantine period has not elapsed.
   IN_QUARANTINE;
 
-  /// What is known of a name, all of one moment.
+  /// The facts about a candidate, read from one database snapshot.
   ///
-  /// @param state as it is kept: seen, condemned or quarantined
-  /// @param known a row speaks of it, alive or dead
-  /// @param over nothing can come to point to it: its session is closed, or its counter is below
-  ///   the low water of that
-  /// @param seenLong first seen longer ago than the grace
-  /// @param heldLong in quarantine for longer than the grace
-  /// @param settled nobody is at work any more who does not know that it was condemned
+  /// @param referenced whether a location or garbage shard refers to it
+  /// @param uncommittable whether its session is closed or its counter is below the low watermark
+  /// @param markVisible whether all transactions that started before it was marked have ended
   record Seen(
       String state,
       boolean known,
@@ -50,7 +47,7 @@ enum OrphanAction {
     }
     return switch (name.state()) {
       case "seen" -> name.seenLong() ? CONDEMN : SEEN_LATELY;
-      // Whether it was moved before its mover died is for the origin to find out.
+      // The file may have been moved before a crash; the origin handles that case.
       case "condemned" -> name.settled() ? QUARANTINE : CONDEMNED_LATELY;
       default -> name.heldLong() && name.settled() ? REMOVE : IN_QUARANTINE;
     };

@@ -18,14 +18,13 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 
-/// Names that lie on an origin and stand in no row. One becomes an orphan only when nothing can
-/// come to point to it any more, and the grace since it was first seen has passed, on PostgreSQL's
-/// clock.
+/// Records unreferenced files found by scans. A candidate becomes an orphan once its session can no
+/// longer commit it and the grace period has elapsed on PostgreSQL's clock.
 public final class OrphanCandidateRepository {
   private static final int NAMES_MAX = 10_000;
 
-  /// `$1` origin; of the names `$2`, those that a row bears out, dead segments included. A row that
-  /// names a pack speaks of no file.
+  /// Selects the files `$2` on origin `$1` that a location or garbage shard refers to, ignoring
+  /// packed shards.
   private static final String REFERENCED =
       """
       SELECT u.name
@@ -51,7 +50,7 @@ public final class OrphanCandidateRepository {
       "INSERT INTO unreferenced (origin_id, name)"
           + " SELECT $1, name FROM unnest($2::text[]) AS u(name) ORDER BY 2 ON CONFLICT DO NOTHING";
 
-  /// `$3`, `$4`: session and counter of the attempt that wrote the name.
+  /// `$3` and `$4` are the session and counter of the attempt that wrote each file.
   private static final String ORPHANS =
       """
       SELECT u.name
@@ -71,8 +70,8 @@ public final class OrphanCandidateRepository {
     this.graceMillis = graceMillis;
   }
 
-  /// Sessions that expired are closed first: from then on nothing of theirs can be committed, and
-  /// only then is the look at the rows the last word.
+  /// Records the candidates and returns the orphans among them. Closes expired sessions first, so
+  /// that none can commit after the reference check.
   public Future<CatalogScanContract.Orphans> note(NoteUnreferenced request) {
     if (request.names().size() > NAMES_MAX) {
       throw SqlIds.invalid("at most " + NAMES_MAX + " names at once");
@@ -146,7 +145,7 @@ public final class OrphanCandidateRepository {
         });
   }
 
-  /// Takes a path within the origin, or a name within its leaf.
+  /// Accepts a path relative to the origin or a bare file name.
   private static Optional<ShardName> parse(String name) {
     return name.indexOf('/') < 0 ? StoragePaths.parseFileName(name) : StoragePaths.parse(name);
   }

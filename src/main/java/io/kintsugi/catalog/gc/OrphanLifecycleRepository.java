@@ -27,8 +27,9 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Names without a row: when they are condemned, and what becomes of them. What is condemned stays
-/// so in the rows, whoever dies while it is moved or removed.
+/// Advances orphan candidates through marking, quarantine and deletion, as decided by
+/// [OrphanAction]. The mark is committed before a file is moved, so the process resumes after a
+/// crash.
 public final class OrphanLifecycleRepository {
   private static final String UNREFERENCED_PACKS =
       """
@@ -40,8 +41,8 @@ public final class OrphanLifecycleRepository {
       ON CONFLICT (origin_id, name) DO UPDATE SET size_bytes = excluded.size_bytes
       """;
 
-  /// It was seen in quarantine: if its row says something else, its mover died before it could say
-  /// so, and will do so in his next life.
+  /// An existing row is left unchanged: the collector crashed after moving the file and will record
+  /// the move after its restart.
   private static final String FOUND_IN_QUARANTINE =
       """
       INSERT INTO unreferenced (origin_id, name, state, condemned)
@@ -53,12 +54,12 @@ public final class OrphanLifecycleRepository {
       "SELECT name FROM unreferenced WHERE origin_id = $1 AND name > $2 ORDER BY name LIMIT $3"
           + " FOR UPDATE";
 
-  /// One statement, so one moment: what it sees closed it also sees with all that was ever
-  /// committed under it.
+  /// Reads all facts in one statement, so that a closed session is seen together with all of its
+  /// commits.
   ///
-  /// A session that was found open long after its lease had ended is what a database looks like
-  /// that was restored from an older state: what was committed under it since is in no row. Where a
-  /// journal is kept, such a database is not in use; where none is, its names are not judged.
+  /// A session closed long after its lease ended suggests a restored database that lacks later
+  /// commits. With a journal (`$3`) such a database is fenced. Without one, closing such a session
+  /// does not make its files orphans.
   private static final String JUDGE =
       """
       SELECT u.name, r.state,
@@ -95,9 +96,8 @@ public final class OrphanLifecycleRepository {
       "UPDATE unreferenced SET state = 'condemned', condemned = now()"
           + " WHERE origin_id = $1 AND name = ANY($2::text[]) AND state = 'seen'";
 
-  /// Set by a later transaction than the one that condemned: who took a number after it knows. Not
-  /// the end of its snapshot, which is only the last number that was given back, and may be lower
-  /// than that of somebody at work.
+  /// Runs in a transaction after the marking one, so every higher transaction id sees the mark. The
+  /// snapshot's `xmax` would not do, because a running transaction can have a higher id.
   private static final String SET_HORIZON =
       "UPDATE unreferenced SET horizon = pg_current_xact_id()"
           + " WHERE origin_id = $1 AND name = ANY($2::text[]) AND state <> 'seen'"
@@ -114,7 +114,6 @@ public final class OrphanLifecycleRepository {
        WHERE r.origin_id = $1 AND r.name = u.name AND r.state = 'condemned'
       """;
 
-  /// What was found out of packs that are not there any more.
   private static final String FORGET_COVERAGE =
       "DELETE FROM pack_coverage WHERE origin_id = $1 AND pack = ANY($2::text[])"
           + " AND NOT EXISTS (SELECT FROM location l WHERE l.origin_id = $1"
@@ -124,7 +123,7 @@ public final class OrphanLifecycleRepository {
   private final long graceMillis;
   private final boolean journalled;
 
-  /// @param journalled somebody compares the catalog with the origins before it is used
+  /// @param journalEnabled whether the journal checks the catalog for staleness before it is used
   public OrphanLifecycleRepository(Database db, long graceMillis, boolean journalled) {
     this.db = db;
     this.graceMillis = graceMillis;
@@ -155,8 +154,9 @@ public final class OrphanLifecycleRepository {
         .map(_ -> new EmptyResponse());
   }
 
-  /// What is condemned now can be handed out at once if nobody is at work: a later transaction
-  /// marks the moment, and a third one looks whether all who were at work before it have ended.
+  /// Classifies a page of candidates. If files were marked, a second transaction sets their horizon
+  /// and a third checks whether all older transactions have ended, so that they can be quarantined
+  /// in the same pass.
   public Future<NamesJudged> judge(JudgeNames request) {
     GarbageShardRepository.requireMax(request.max());
     return db.tx(WriteSessionRepository::settleExpired)
@@ -174,7 +174,6 @@ public final class OrphanLifecycleRepository {
         .compose(_ -> db.tx(tx -> look(tx, request)));
   }
 
-  /// What one look at a page brought.
   private record Looked(List<String> condemned, NamesJudged response) {}
 
   private Future<Looked> look(SqlConnection tx, JudgeNames request) {
@@ -226,7 +225,7 @@ public final class OrphanLifecycleRepository {
     return grid.values(request.originId(), (double) graceMillis, journalled);
   }
 
-  /// A name that is nothing of ours is never judged.
+  /// Skips files that are neither shards nor packs, so they are never deleted.
   private static void add(UnnestParameters grid, String name) {
     var pack = PackName.parse(name);
     if (pack.isPresent()) {

@@ -29,12 +29,13 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 
-/// Packs of which little lives, and pointing what lives in them elsewhere.
+/// Finds packs that are mostly garbage, and updates the locations of their live shards after
+/// compaction has copied them.
 public final class PackCompactionRepository {
   private static final int PACKS_MAX = 64;
   private static final int MOVES_MAX = 1000;
 
-  /// Each step is taken once, whatever the planner thinks of tables it does not know.
+  /// MATERIALIZED ensures a single evaluation even without table statistics.
   private static final String FIND =
       """
       WITH live AS MATERIALIZED (
@@ -53,13 +54,13 @@ public final class PackCompactionRepository {
        ORDER BY v.bytes, u.name
       """;
 
-  /// Their death waits; who is dying, or being mended, is left out.
+  /// Blocks deletion of the segments, and skips those being deleted or healed.
   private static final String LOCK_LIVE =
       "SELECT write_id FROM segment WHERE write_id = ANY($1::uuid[]) AND live"
           + " ORDER BY write_id FOR SHARE SKIP LOCKED";
 
-  /// What a row pointed to until now is a remnant. A row that points to the copy already was moved
-  /// by this very question, asked before.
+  /// Turns each replaced location into a garbage shard. Locations that already refer to the copy
+  /// count as moved, which makes retries idempotent.
   private static final String MOVE =
       """
       WITH wish AS (
@@ -100,7 +101,7 @@ public final class PackCompactionRepository {
       throw SqlIds.invalid("at most " + PACKS_MAX + " packs at once");
     }
     if (request.livePercent() < 0 || request.livePercent() > 100) {
-      throw SqlIds.invalid("a share is 0 to 100 %");
+      throw SqlIds.invalid("livePercent must be between 0 and 100");
     }
     return db.query(
             FIND,
@@ -119,7 +120,7 @@ public final class PackCompactionRepository {
         });
   }
 
-  /// Lease, session, segments: the order in which everybody locks.
+  /// Updates the locations. Follows the global lock order: GC lease, session, segments.
   public Future<RecordsMoved> move(MoveRecords request) {
     if (request.moves().size() > MOVES_MAX) {
       throw SqlIds.invalid("at most " + MOVES_MAX + " moves at once");
@@ -223,7 +224,7 @@ public final class PackCompactionRepository {
     return grid.values(request.originId(), request.incarnation(), request.pack());
   }
 
-  /// The journal is told what it is told of a heal.
+  /// Compaction is journaled in the same form as a heal.
   private static ChangeSequencer tick(
       MoveRecords request, List<RecordMove> moves, RowSet<Row> rows) {
     var moved = new HashSet<String>();

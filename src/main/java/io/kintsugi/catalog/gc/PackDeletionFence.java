@@ -10,9 +10,10 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/// Packs that are being collected: from the moment they are condemned no row may come to point into
-/// them. Asked for after the write sessions were locked, so that whoever removes a pack can wait
-/// for all who asked before.
+/// Prevents new references to packs that are marked for deletion.
+///
+/// Callers check the fence after locking their write session. That lock assigns a transaction id,
+/// which lets garbage collection wait for all transactions that checked before the mark.
 public final class PackDeletionFence {
   private static final String AMONG =
       """
@@ -24,10 +25,9 @@ public final class PackDeletionFence {
 
   private PackDeletionFence() {}
 
-  /// A pack of an origin.
   private record Place(String originId, String pack) {}
 
-  /// Those of the places that lie in condemned packs; nothing is asked if none is in a pack.
+  /// Returns the locations that are in packs marked for deletion.
   public static Future<Set<ShardLocation>> among(
       SqlConnection tx, Stream<ShardLocation> locations) {
     var packed = locations.filter(location -> location.packed() != null).toList();
@@ -52,7 +52,7 @@ public final class PackDeletionFence {
   }
 
   public static KintsugiException refusal() {
-    return SqlIds.conflict("session", "it lies in a pack that is being collected");
+    return SqlIds.conflict("session", "Cannot commit the shard: its pack is marked for deletion");
   }
 
   private static Place place(ShardLocation location) {

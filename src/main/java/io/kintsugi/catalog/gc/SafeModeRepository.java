@@ -15,12 +15,13 @@ import io.vertx.core.Future;
 import java.util.ArrayList;
 import org.jspecify.annotations.Nullable;
 
-/// What is known of each origin that bears on whether anything may be taken away there.
+/// Stores the safe-mode state of origins and the verification and garbage statistics used to decide
+/// whether deleting from them is safe.
 public final class SafeModeRepository {
-  /// More than anybody weighs, as long as a verdict is of one shard at least.
+  /// Covers the safe-mode evaluation window, since each sample has at least one shard.
   private static final int VERDICTS_KEPT = 1000;
 
-  /// Old verdicts are dropped once in so many.
+  /// The number of inserted samples between prunings.
   private static final int SWEEP_EVERY = 256;
 
   private static final String NOTE =
@@ -41,7 +42,7 @@ public final class SafeModeRepository {
       "SELECT reason, verdict, (SELECT count(*) FROM (SELECT FROM location l"
           + " WHERE l.origin_id = $1 LIMIT 1000) n) FROM origin_brake WHERE origin_id = $1";
 
-  /// Names are counted until it is certain that orphans are few among them.
+  /// Counts referenced shards only far enough to show that orphans are a small fraction.
   private static final String LITTER =
       """
       WITH dead AS (
@@ -69,7 +70,7 @@ public final class SafeModeRepository {
        WHERE o.state <> 'removed' ORDER BY o.origin_id
       """;
 
-  /// Only with so many orphans does anybody ask how many names there are.
+  /// Referenced shards are counted only above this number of orphans.
   private static final long MANY_ORPHANS = 1000;
 
   private final Database db;
@@ -146,7 +147,7 @@ public final class SafeModeRepository {
         .map(_ -> new EmptyResponse());
   }
 
-  /// Who asks while it is being summed up waits for that.
+  /// Concurrent callers share one query.
   public Future<Litter> litter(GetLitter request) {
     var running = litter;
     if (running == null || running.isComplete()) {

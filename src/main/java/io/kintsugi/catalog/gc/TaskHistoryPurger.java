@@ -4,8 +4,7 @@ import io.kintsugi.catalog.db.Database;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 
-/// Heals that ended and what scans found: kept for a month, so that a year of them does not outgrow
-/// what they were about.
+/// Deletes finished heal requests, heal tasks and scan issues after 30 days.
 final class TaskHistoryPurger {
   private static final int PAGE_MAX = 5000;
 
@@ -17,7 +16,7 @@ final class TaskHistoryPurger {
           + OLD
           + " ORDER BY ended LIMIT $1 FOR UPDATE SKIP LOCKED)";
 
-  /// As long as a request tells of a heal, it stays.
+  /// A task is retained while a request refers to it.
   private static final String DROP_HEALS =
       "WITH gone AS (DELETE FROM heal_task WHERE task_id IN (SELECT t.task_id FROM heal_task t"
           + " WHERE t.state = 'done' AND t.completed"
@@ -27,7 +26,7 @@ final class TaskHistoryPurger {
           + " damage AS (DELETE FROM heal_damage d USING gone WHERE d.task_id = gone.task_id)"
           + " SELECT 1 FROM gone";
 
-  /// How many there were stays with the scan.
+  /// The issue counts remain in the scan's row.
   private static final String DROP_ISSUES =
       "DELETE FROM scan_issue d USING (SELECT i.scan_id, i.number FROM scan s CROSS JOIN LATERAL"
           + " (SELECT scan_id, number FROM scan_issue WHERE scan_id = s.scan_id LIMIT $1) i"
@@ -37,7 +36,7 @@ final class TaskHistoryPurger {
 
   private TaskHistoryPurger() {}
 
-  /// Answers whether there may be more that is old.
+  /// Deletes one batch and returns whether more may remain.
   static Future<Boolean> drop(SqlConnection tx) {
     return Database.run(tx, DROP_REQUESTS, PAGE_MAX)
         .compose(requests -> {

@@ -8,7 +8,8 @@ import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
 import java.util.UUID;
 
-/// Rows that were kept only to know what is dead, and go once nothing lies anywhere in their name.
+/// Purges the rows of deleted segments, versions and uploads once none of their shards remain on
+/// any origin.
 final class TombstonePurger {
   private static final int PAGE_MAX = 1000;
 
@@ -28,11 +29,11 @@ final class TombstonePurger {
       RETURNING v.version_id
       """;
 
-  /// Who completes it once more is told that there is no such upload, as of its object.
+  /// After this, a repeated completion of the upload fails with NOT_FOUND.
   private static final String DROP_COMPLETED =
       "DELETE FROM upload WHERE version_id = ANY($1::uuid[]) AND state = 'completed'";
 
-  /// They hold no bytes, so nobody has to confirm anything.
+  /// Delete markers have no shards, so no origin has to confirm their deletion.
   private static final String DROP_MARKERS =
       """
       DELETE FROM version WHERE version_id IN (
@@ -51,7 +52,8 @@ final class TombstonePurger {
 
   private TombstonePurger() {}
 
-  /// Of segments whose last remnants may have gone; they must be locked.
+  /// Purges those of the segments that have no garbage shards left. The caller must have locked
+  /// them.
   static Future<Void> drop(SqlConnection tx, Object segments) {
     return Database.run(tx, DROP_SEGMENTS, segments)
         .compose(owners ->
@@ -65,8 +67,8 @@ final class TombstonePurger {
         .mapEmpty();
   }
 
-  /// Delete markers that died, and uploads that were aborted, longer ago than the grace. Answers
-  /// whether there may be more.
+  /// Purges a batch of removed delete markers and aborted uploads older than the grace period.
+  /// Returns whether more may remain.
   static Future<Boolean> dropBare(SqlConnection tx, long graceMillis) {
     var markers = Database.run(tx, DROP_MARKERS, (double) graceMillis, PAGE_MAX);
     var uploads = Database.run(tx, DROP_ABORTED, (double) graceMillis, PAGE_MAX);

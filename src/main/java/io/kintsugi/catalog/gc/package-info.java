@@ -1,4 +1,5 @@
-/// Describe this package.
+/// The catalog side of garbage collection, which decides what can safely be deleted from the
+/// origins.
 @NullMarked
 package io.kintsugi.catalog.gc;
 

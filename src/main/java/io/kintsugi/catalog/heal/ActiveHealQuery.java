@@ -10,7 +10,7 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import java.util.ArrayList;
 
-/// What is healed now, whether somebody asked for it or not.
+/// Lists the heal tasks that are currently claimed, both automatic and requested.
 public final class ActiveHealQuery {
   private static final int ROWS_MAX = 1_000;
 

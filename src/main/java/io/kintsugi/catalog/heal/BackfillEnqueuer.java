@@ -21,8 +21,8 @@ import java.util.HashSet;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Walks over all live segments, a page at a time, and opens rows for what follows from origins
-/// that went away or came back.
+/// Pages through all live segments and enqueues the heal tasks needed after an origin goes out, is
+/// removed or returns.
 public final class BackfillEnqueuer {
   private static final int PAGE_MAX = 10_000;
   private static final UUID BEFORE_ALL = new UUID(0, 0);
@@ -35,9 +35,9 @@ public final class BackfillEnqueuer {
       )\
       """;
 
-  /// `$3` absent origins; `$4` how many count; `$5` and `$6` origins that are here and their
-  /// domains, `$7` whether they can be written. Free is a domain that holds nothing of the segment,
-  /// or only what is there twice.
+  /// Parameters: `$3` origins that are out, `$4` how many of them are needed, `$5` to `$7` the
+  /// candidate origins. A failure domain is free if it has no shard of the segment, or only
+  /// duplicates.
   private static final String LACKING =
       PAGE
           + """
@@ -74,7 +74,8 @@ public final class BackfillEnqueuer {
            ORDER BY k.write_id, k.shard_index
           """;
 
-  /// Where a page ends is settled before it is read: segments come and die meanwhile.
+  /// Fixes the end of the page before it is read, because segments are added and deleted
+  /// concurrently.
   private static final String LAST =
       "SELECT max(write_id::text)::uuid, count(*) FROM (SELECT write_id FROM segment"
           + " WHERE live AND write_id > $1 ORDER BY write_id LIMIT $2) page";
@@ -99,7 +100,7 @@ public final class BackfillEnqueuer {
                                     AND t.state = 'open' AND t.cause <> 'surplus'))
           """;
 
-  /// What was reported before is looked up by its keys, whatever the planner believes.
+  /// `OFFSET 0` forces key lookups for existing reports, regardless of planner statistics.
   private static final String DEPARTED =
       PAGE
           + """
@@ -171,7 +172,7 @@ public final class BackfillEnqueuer {
                 row.getString("origin_id"),
                 ShardStatus.ABSENT,
                 false,
-                "its origin is absent"));
+                "origin is out"));
       }
     }
     return sum;
@@ -198,7 +199,7 @@ public final class BackfillEnqueuer {
         row.getString("origin_id"),
         ShardStatus.MISSING,
         false,
-        "its origin was removed");
+        "origin was removed");
   }
 
   public Future<TrimsOpened> openTrims(OpenTrims request) {
@@ -219,9 +220,7 @@ public final class BackfillEnqueuer {
     return after == null ? BEFORE_ALL : SqlIds.uuid(after);
   }
 
-  /// Where a page ends.
-  ///
-  /// @param next null: nothing lies behind it
+  /// The last write id of a page. `nextAfter` is null on the last page.
   record Last(UUID end, @Nullable String next) {}
 
   private Future<Last> last(UUID after, int max) {

@@ -20,27 +20,27 @@ import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// How damage gets into the queue: one open row per segment, into which every report merges.
+/// Adds damage reports to the heal queue, merging them into one open task per segment.
 public final class DamageReportRepository {
-  /// The segment's bucket, through its version or its upload.
+  /// Joins segment `s` to its bucket `b`, through its version or its upload.
   public static final String OWNERS =
       " LEFT JOIN version v ON v.version_id = s.owner_id"
           + " LEFT JOIN part p ON p.part_id = s.owner_id"
           + " LEFT JOIN upload u ON u.upload_id = p.upload_id"
           + " JOIN bucket b ON b.bucket_id = coalesce(v.bucket_id, u.bucket_id)";
 
-  /// That a segment `c` belongs to a bucket that is to have a copy on every origin.
+  /// SQL condition: segment `c` is in a bucket with the Replicated strategy.
   public static final String EVERYWHERE =
       "EXISTS (SELECT FROM segment s"
           + OWNERS
           + " WHERE s.write_id = c.write_id AND b.strategy = 'Replicated')";
 
-  /// In the order of write ids, as everybody locks segments; their death waits.
+  /// Locks segments in write id order, like all transactions, and blocks their deletion.
   private static final String LOCK_LIVE =
       "SELECT write_id FROM segment WHERE write_id = ANY($1::uuid[]) AND live"
           + " ORDER BY write_id FOR SHARE";
 
-  /// Only damage that a location row still bears out; `$1` to `$7` are its columns.
+  /// Filters the reported damage (`$1` to `$7`) to current locations of live segments.
   private static final String TRUE_DAMAGE =
       """
       WITH damage AS (
@@ -55,8 +55,8 @@ public final class DamageReportRepository {
       )
       """;
 
-  /// How many further losses a segment survives is known with the report, for a segment without an
-  /// open row has no other damage; a row that was there already is reckoned anew, see [#REFRESH].
+  /// Computes a new task's redundancy from this report alone, since its segment has no other known
+  /// damage. Existing tasks need [#REFRESH_REDUNDANCY].
   private static final String UPSERT_TASKS =
       TRUE_DAMAGE
           + """
@@ -87,10 +87,10 @@ public final class DamageReportRepository {
           RETURNING task_id, xmax = 0 AS fresh
           """;
 
-  /// What is new makes the row due; what was known leaves its back-off alone.
+  /// New damage makes the task due; known damage leaves its backoff unchanged.
   ///
-  /// Each row is looked up by its key, whatever the planner believes: statistics that were taken
-  /// while the queue was empty have it read the whole queue once for each damage instead.
+  /// `OFFSET 0` forces key lookups. With statistics from an empty queue, the planner would scan the
+  /// queue once per damaged shard.
   static final String UPSERT_DAMAGES =
       TRUE_DAMAGE
           + """
@@ -120,7 +120,8 @@ public final class DamageReportRepository {
                  manifest_only = excluded.manifest_only AND heal_damage.manifest_only
           """;
 
-  /// Scans tell how many they verified besides; who met damage on his way tells of that alone.
+  /// Adds damage found outside a scan to the origin's verification statistics. Scans record their
+  /// own samples.
   private static final String NOTE_MET =
       TRUE_DAMAGE
           + """
@@ -156,8 +157,8 @@ public final class DamageReportRepository {
     this.db = db;
   }
 
-  /// Evidence that is not damage enough is no damage; it must not start a heal. What is out of
-  /// reach has a row all the same, which is looked at: it counts as absent once it has stayed so.
+  /// Enqueues the damage and ignores inconclusive evidence. An unreachable shard also gets a task,
+  /// because it counts as absent if it stays unreachable.
   public Future<DamageReported> report(ReportDamage request) {
     var damages = request.damages().stream().filter(DamageReportRepository::isReported).toList();
     if (damages.isEmpty()) {
@@ -187,7 +188,6 @@ public final class DamageReportRepository {
     return damage.evidence().isDamage() || damage.evidence() == ShardStatus.UNREACHABLE;
   }
 
-  /// Those that were open before this report.
   private static List<Long> known(RowSet<Row> rows) {
     var known = new ArrayList<Long>();
     for (var row : rows) {
@@ -234,7 +234,7 @@ public final class DamageReportRepository {
     return all;
   }
 
-  /// Computes anew how many further losses the segments of these rows survive.
+  /// Recomputes how many more losses the segments of these tasks tolerate.
   static Future<Void> refresh(SqlConnection tx, List<Long> taskIds) {
     return taskIds.isEmpty()
         ? Future.succeededFuture()

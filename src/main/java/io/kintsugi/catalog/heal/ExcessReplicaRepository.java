@@ -15,10 +15,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 
-/// Drops rows of shards that are there twice, and of copies that others suffice for. What stays
-/// must be what can be counted on at this very moment, and must not be dropped itself.
+/// Removes the locations of duplicate shards and excess replicas. The same statement checks that
+/// the remaining copies are usable and are not being removed themselves.
 public final class ExcessReplicaRepository {
-  /// What they pointed to until now is a remnant.
   private static final String LEFT_BEHIND =
       ", left_behind AS (INSERT INTO remnant (write_id, shard_index, attempt_id, origin_id,"
           + " origin_incarnation, container, length, since)"
@@ -59,7 +58,7 @@ public final class ExcessReplicaRepository {
           + LEFT_BEHIND
           + " SELECT attempt_id FROM trimmed ORDER BY 1";
 
-  /// As a change tells it: whatever held then needs no second look.
+  /// Replay skips the safety checks, which passed when the change was first made.
   private static final String REPLAY =
       "WITH trimmed AS (DELETE FROM location l USING unnest($2::int[], $3::uuid[]) AS w(i, a)"
           + " WHERE l.write_id = $1 AND l.shard_index = w.i AND l.attempt_id = w.a RETURNING l.*)"

@@ -27,8 +27,8 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 
-/// Ends of many heals in one transaction: what [ShardLocationUpdater] and [HealTaskCompleter] do
-/// for one, a statement for all.
+/// Updates the shard locations of many healed segments and completes their tasks in one
+/// transaction.
 public final class HealBatchTransaction {
   private static final int MAX = 1024;
 
@@ -36,7 +36,8 @@ public final class HealBatchTransaction {
       "SELECT write_id FROM segment WHERE write_id = ANY($1::uuid[]) AND live"
           + " ORDER BY write_id FOR NO KEY UPDATE";
 
-  /// Claims that still hold, and those that this very question ended when it was asked before.
+  /// Selects the claims that are still valid, and those that an earlier delivery of this request
+  /// completed.
   private static final String LOCK_CLAIMS =
       """
       SELECT t.task_id, t.settled = u.attempt AND t.outcome = 'healed' AS ended,
@@ -114,11 +115,10 @@ public final class HealBatchTransaction {
         CommitDecision.requireSession(request.sessionId(), move.location().attemptId());
         CommitDecision.requirePlace(move.location());
         if (move.oldAttemptId() == null || !move.location().landed()) {
-          throw SqlIds.invalid("each move replaces an attempt by one that has landed");
+          throw SqlIds.invalid("Each move in a batch must replace an existing copy with a durable one");
         }
       }
     }
-    // Rows are moved and heals ended in one transaction.
     return db.tx(tx -> mend(tx, request))
         .onSuccess(_ -> {
           CrashPoint.MOVE_MADE.pass();
@@ -211,7 +211,7 @@ public final class HealBatchTransaction {
         });
   }
 
-  /// What did move of what was to, as the journal tells it.
+  /// Builds the change log payload from the moves that were applied.
   private static MoveShards changed(
       String sessionId, Mended mended, Map<UUID, Set<Integer>> moved) {
     var indexes = moved.getOrDefault(SqlIds.uuid(mended.writeId()), Set.of());

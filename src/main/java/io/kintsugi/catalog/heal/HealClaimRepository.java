@@ -33,7 +33,7 @@ import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Who works on which row of the queue, and until when.
+/// Leases heal tasks to workers, lowest redundancy first, and renews and releases those claims.
 public final class HealClaimRepository {
   private static final int CLAIMS_MAX = 100;
   private static final int PACKED_MAX = 512;
@@ -55,14 +55,13 @@ public final class HealClaimRepository {
       RETURNING t.task_id
       """;
 
-  /// For as long as only what was asked for is healed: a long queue is not read to find it.
+  /// A separate statement for on-demand mode, so that it does not scan a long queue.
   static final String CLAIM_ASKED = askedOnly(CLAIM);
 
-  /// Of those that come first in the queue: what lies behind very many others waits for them.
+  /// Claims packed segments among the first 2048 due tasks.
   ///
-  /// Segments and rows are looked up by their keys, whatever the planner believes: `<> 'done'`
-  /// keeps it from reading the index of all open rows once for each, as statistics that were taken
-  /// while there were none would have it.
+  /// `OFFSET 0` and `<> 'done'` force key lookups. With statistics from an empty queue, the planner
+  /// would scan the index of open tasks once per row.
   static final String CLAIM_PACKED =
       """
       WITH first AS MATERIALIZED (
@@ -95,8 +94,8 @@ public final class HealClaimRepository {
           + " JOIN location l ON l.write_id = s.write_id WHERE t.task_id = ANY($1::bigint[])"
           + " ORDER BY t.redundancy, t.priority DESC, t.created, t.task_id, l.shard_index";
 
-  /// What has been out of reach for so long, though its origin was not, is absent; `$2` null:
-  /// never.
+  /// Returns a shard as ABSENT once it has been unreachable for `$2` milliseconds; null disables
+  /// this.
   private static final String DAMAGES =
       "SELECT d.task_id, d.shard_index, d.attempt_id, d.origin_id, d.manifest_only, d.detail,"
           + " t.write_id, CASE WHEN d.evidence = 'UNREACHABLE'"
@@ -121,13 +120,11 @@ public final class HealClaimRepository {
                 FROM heal_task WHERE state = 'open') t
       """;
 
-  /// Claims that ended with their owner are no failures of the task. But one that outlives none of
-  /// those who take it may be what ends them, so from the fourth on it waits a little longer each
-  /// time.
+  /// Releases the claims of closed sessions without counting a failure. From the fourth abandoned
+  /// claim in a row the task backs off, since it may be crashing its workers.
   ///
-  /// Who claims takes what comes first, so what he had is looked for there: whoever closes a
-  /// session holds up all commits, and the queue may be millions long. What is not found comes back
-  /// when its lease ends.
+  /// Only the head of the queue is searched, because closing a session blocks all commits and the
+  /// queue may have millions of tasks. Missed claims expire with their lease.
   public static final String GIVE_BACK =
       """
       WITH first AS MATERIALIZED (
@@ -166,15 +163,15 @@ public final class HealClaimRepository {
     this.db = db;
   }
 
-  /// Not repeated when its outcome is unknown: what was claimed comes back when the lease ends.
+  /// Claims due tasks. Not retried if the outcome is unknown; such claims expire with their lease.
   public Future<ClaimedHeals> claim(ClaimHeals request) {
     if (request.max() < 1 || request.leaseMillis() < 1) {
-      throw SqlIds.invalid("claim at least one row for at least one millisecond");
+      throw SqlIds.invalid("max and leaseMillis must be positive");
     }
     return db.once(tx -> requireAlive(tx, request.owner()).compose(_ -> claim(tx, request)));
   }
 
-  /// What an owner claimed after its session was closed would be given back by nobody.
+  /// Claims are released when a session closes, so a closed session must not make new ones.
   private static Future<Void> requireAlive(SqlConnection tx, String owner) {
     return Database.run(
             tx,
@@ -227,8 +224,8 @@ public final class HealClaimRepository {
         .map(HealRequestCompleter::ids);
   }
 
-  /// Gives back what closed sessions had claimed; their attempts stay counted, so that nothing they
-  /// still say is heard.
+  /// Releases the claims of closed sessions. The attempt counter is retained to fence their late
+  /// requests.
   public static Future<Void> giveBack(SqlClient client, RowSet<Row> closedSessions) {
     var owners = new ArrayList<String>();
     closedSessions.forEach(row -> owners.add(row.getString(0)));
@@ -266,7 +263,7 @@ public final class HealClaimRepository {
         });
   }
 
-  /// Rows whose segment died without them being closed.
+  /// Closes tasks that were still open although their segment was deleted.
   private static Future<Void> close(SqlConnection tx, List<Long> gone) {
     return gone.isEmpty()
         ? Future.succeededFuture()
@@ -336,7 +333,7 @@ public final class HealClaimRepository {
         });
   }
 
-  /// Who asks while it is being counted waits for that count.
+  /// Concurrent callers share one query.
   public Future<Queue> queue(GetQueue request) {
     var running = counting;
     if (running == null || running.isComplete()) {
@@ -361,6 +358,6 @@ public final class HealClaimRepository {
   }
 
   static KintsugiException lost(long taskId) {
-    return SqlIds.conflict("claim", "the claim on task " + taskId + " was lost");
+    return SqlIds.conflict("claim", "The claim on heal task " + taskId + " was lost");
   }
 }

@@ -8,10 +8,10 @@ import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
 import java.util.List;
 
-/// How requests end when the rows they joined do.
+/// Completes heal requests when all of their tasks are done.
 public final class HealRequestCompleter {
-  /// Of two transactions that end the last rows of a request at once, neither sees what the other
-  /// did: the second waits here, and looks after that.
+  /// Serializes transactions that complete tasks of the same request. Otherwise each could see the
+  /// other's task as open, and the request would never complete.
   private static final String LOCK_REQUESTS =
       """
       SELECT FROM heal_request WHERE status IS NULL AND request_id IN (
@@ -33,7 +33,7 @@ public final class HealRequestCompleter {
        WHERE r.request_id = d.request_id AND r.status IS NULL
       """;
 
-  /// Whoever asks for a row at this moment holds it, and is waited for.
+  /// Waits for transactions that are attaching a new request to these tasks.
   private static final String LOCK_ASKED =
       """
       SELECT FROM heal_task WHERE asked AND task_id IN (
@@ -41,7 +41,7 @@ public final class HealRequestCompleter {
        ORDER BY write_id FOR UPDATE
       """;
 
-  /// A row is asked for while an open request waits for it.
+  /// A task counts as requested while any open request refers to it.
   private static final String UNASK =
       """
       UPDATE heal_task t SET asked = false
@@ -59,7 +59,7 @@ public final class HealRequestCompleter {
     return ids;
   }
 
-  /// Ends the requests all of whose rows are done.
+  /// Completes the requests of these tasks that have no open task left.
   public static Future<Void> finish(SqlConnection tx, List<Long> taskIds) {
     if (taskIds.isEmpty()) {
       return Future.succeededFuture();
@@ -67,7 +67,7 @@ public final class HealRequestCompleter {
     return lockedFirst(tx, LOCK_REQUESTS, FINISH, taskIds);
   }
 
-  /// After requests have ended while rows of theirs are still open.
+  /// Updates the tasks of requests that ended early.
   static Future<Void> unask(SqlConnection tx, List<Long> requestIds) {
     return requestIds.isEmpty()
         ? Future.succeededFuture()

@@ -20,12 +20,12 @@ import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Opening a request: it joins the rows of its object's segments, or makes them.
+/// Creates a heal request for an object and links it to a new or existing task for each segment.
 public final class HealRequestCreator {
   private static final Set<String> MODES =
       Set.of("RealTime", "Background", "OnDemand", "Emergency");
 
-  /// Requests are opened one at a time, so that their number is bounded exactly.
+  /// Serializes creation so that the capacity limit is exact.
   private static final String ONE_AT_A_TIME = "SELECT pg_advisory_xact_lock(715517)";
 
   private static final String VERSION =
@@ -42,8 +42,8 @@ public final class HealRequestCreator {
       "SELECT write_id FROM segment WHERE live AND ((write_id = $1 AND owner_id = $1)"
           + " OR (owner_id = $1 AND owner_id <> write_id)) ORDER BY write_id FOR SHARE";
 
-  /// Open rows, or those completed since the latest scan began, and just now: what was sound longer
-  /// ago must be looked at again before anybody is told that it is.
+  /// Selects open tasks, and those completed within five minutes and after the latest scan started.
+  /// Older results are too stale to report as healthy.
   private static final String JOINABLE =
       """
       SELECT DISTINCT ON (write_id) write_id, task_id, state = 'open' AS open
@@ -55,7 +55,7 @@ public final class HealRequestCreator {
        ORDER BY write_id, (state = 'open') DESC, completed DESC
       """;
 
-  /// Whoever asks does not wait for a back-off.
+  /// A request raises the priority of an existing task and ends its backoff.
   private static final String RAISE =
       """
       INSERT INTO heal_task (write_id, cause, priority, mode, asked, redundancy)
@@ -75,10 +75,10 @@ public final class HealRequestCreator {
     this.db = db;
   }
 
-  /// Not repeated when its outcome is unknown: it would be a second request.
+  /// Not retried if the outcome is unknown, since that could create a duplicate.
   public Future<HealRequest> open(OpenRequest request) {
     if (!MODES.contains(request.mode())) {
-      throw SqlIds.invalid("a mode is one of " + MODES.stream().sorted().toList());
+      throw SqlIds.invalid("mode must be one of " + MODES.stream().sorted().toList());
     }
     if (request.maxRetries() < 0) {
       throw SqlIds.invalid("max_retries must not be negative");
@@ -99,7 +99,7 @@ public final class HealRequestCreator {
           if (rows.iterator().next().getLong(0) >= request.capacity()) {
             throw KintsugiException.of(
                 FailureCode.QUEUE_FULL,
-                "the heal queue is full: " + request.capacity() + " requests are open",
+                "The heal queue is full: " + request.capacity() + " requests are open. Try again later.",
                 "capacity",
                 String.valueOf(request.capacity()));
           }
@@ -112,7 +112,7 @@ public final class HealRequestCreator {
     var named =
         request.versionId() == null || nullVersion ? null : SqlIds.uuidOrNull(request.versionId());
     if (request.versionId() != null && named == null && !nullVersion) {
-      throw SqlIds.notFound("version", "no version " + request.versionId());
+      throw SqlIds.notFound("version", "Version " + request.versionId() + " does not exist");
     }
     return Database.run(tx, VERSION, request.bucket(), request.key(), named, nullVersion)
         .map(rows -> {
@@ -123,7 +123,7 @@ public final class HealRequestCreator {
           if (version == null) {
             throw request.versionId() == null
                 ? ObjectRepository.noKey(request.bucket(), request.key())
-                : SqlIds.notFound("version", "no version " + request.versionId());
+                : SqlIds.notFound("version", "Version " + request.versionId() + " does not exist");
           }
           return version;
         });

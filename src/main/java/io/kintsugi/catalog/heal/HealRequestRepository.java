@@ -21,12 +21,12 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Requests to heal an object, and how they stand; an open one stands as its rows do.
+/// Reads and cancels heal requests. The status of an open request is derived from its tasks.
 public final class HealRequestRepository {
   private static final int PAGE_MAX = 1000;
 
-  /// `$1` request, `$2` status, `$3` behind which id, `$4` how many. The place of a row is its rank
-  /// among all that wait; the pace is that of the latest hundred.
+  /// Parameters: `$1` request id, `$2` status, `$3` cursor, `$4` limit. Also computes the queue
+  /// position and the mean duration of the last 100 tasks.
   private static final String READ =
       """
       WITH wanted AS (
@@ -131,7 +131,7 @@ public final class HealRequestRepository {
     if (found.size() == 0) {
       throw none(requestId);
     }
-    throw SqlIds.conflict("request", requestId + " has ended already");
+    throw SqlIds.conflict("request", "Cannot cancel heal request " + requestId + ": it has already ended");
   }
 
   private static long number(String requestId) {
@@ -143,7 +143,7 @@ public final class HealRequestRepository {
   }
 
   private static KintsugiException none(String requestId) {
-    return SqlIds.notFound("request", "no heal request " + requestId);
+    return SqlIds.notFound("request", "Heal request " + requestId + " does not exist");
   }
 
   private static HealRequest request(Row row) {
@@ -169,7 +169,7 @@ public final class HealRequestRepository {
         row.getString("reason"));
   }
 
-  /// When it will be due, and those before it done.
+  /// Estimates when the task is due and all tasks ahead of it are done.
   private static Instant estimate(Row row, long place) {
     var turn =
         row.getOffsetDateTime("now")

@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/// What healing an object did, from what healing each of its segments did.
+/// Combines the heal results of an object's segments into one result.
 @Pure
 public final class HealResultMerger {
   private static final String HYBRID = "HybridRepair";
@@ -18,7 +18,7 @@ public final class HealResultMerger {
 
   private HealResultMerger() {}
 
-  /// @param totalShards of all segments, also of those that had nothing wrong
+  /// @param totalShards the shard count of all segments, including undamaged ones
   public static HealResult merge(List<HealResult> results, int totalShards) {
     return new HealResult(
         results.stream().allMatch(HealResult::success),
@@ -29,7 +29,8 @@ public final class HealResultMerger {
         validations(results));
   }
 
-  /// Two strategies make a hybrid; mending a manifest beside mending data is a detail.
+  /// Different strategies combine to HybridRepair. ManifestRepair is reported only if it is the
+  /// sole strategy.
   private static @Nullable String strategy(List<HealResult> results) {
     var used = new TreeSet<String>();
     for (var result : results) {
@@ -47,7 +48,7 @@ public final class HealResultMerger {
     };
   }
 
-  /// One of each type: passed if all passed, in the words of the first that did not.
+  /// Returns one validation per type, with the details of the first failure if there is one.
   private static List<Validation> validations(List<HealResult> results) {
     Map<String, List<Validation>> byType = new LinkedHashMap<>();
     for (var result : results) {

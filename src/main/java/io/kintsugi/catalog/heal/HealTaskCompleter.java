@@ -14,12 +14,13 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// How a claim ends, and what that means for those who asked.
+/// Applies the outcome of a heal attempt: closes or requeues the task and updates its heal
+/// requests.
 public final class HealTaskCompleter {
   private static final Set<String> OUTCOMES =
       Set.of("healed", "healthy", "retry", "unrecoverable", "gone", "interrupted");
 
-  /// The segment first: that is the order in which everybody locks.
+  /// The global lock order puts segments before tasks.
   private static final String LOCK_SEGMENT =
       "SELECT s.live FROM segment s WHERE s.write_id ="
           + " (SELECT write_id FROM heal_task WHERE task_id = $1) FOR NO KEY UPDATE";
@@ -28,7 +29,8 @@ public final class HealTaskCompleter {
       "SELECT attempt, owner, state, settled, write_id FROM heal_task WHERE task_id = $1"
           + " FOR UPDATE";
 
-  /// What was reported during the claim, and still stands, its healer may not have known of.
+  /// Retains damage to current locations that was reported during this attempt, since the worker
+  /// may not have seen it.
   private static final String DROP_MENDED =
       """
       DELETE FROM heal_damage d USING heal_task t
@@ -59,7 +61,7 @@ public final class HealTaskCompleter {
        WHERE task_id = $1
       """;
 
-  /// Nothing was learnt: it is as if it had not been claimed.
+  /// Requeues an interrupted task without backoff or a counted failure.
   private static final String LET_GO =
       """
       UPDATE heal_task SET settled = attempt, owner = NULL, lease_until = NULL, due = now()
@@ -73,7 +75,8 @@ public final class HealTaskCompleter {
          SELECT FROM heal_request r WHERE r.request_id = rt.request_id AND r.status IS NULL)
       """;
 
-  /// `$2` ends them all; otherwise those whose retries are used up.
+  /// Fails all of the task's requests if it is unrecoverable (`$2`), otherwise those that have no
+  /// retries left.
   private static final String END_REQUESTS =
       """
       UPDATE heal_request r
@@ -93,7 +96,7 @@ public final class HealTaskCompleter {
 
   public Future<EmptyResponse> settle(SettleHeal request) {
     if (!OUTCOMES.contains(request.outcome())) {
-      throw SqlIds.invalid("an outcome is one of " + OUTCOMES.stream().sorted().toList());
+      throw SqlIds.invalid("outcome must be one of " + OUTCOMES.stream().sorted().toList());
     }
     SqlIds.requireText("reason", request.reason());
     return db.<EmptyResponse>tx(
@@ -111,7 +114,7 @@ public final class HealTaskCompleter {
 
   private static boolean isSettled(RowSet<Row> rows, SettleHeal request) {
     if (rows.size() == 0) {
-      throw SqlIds.notFound("task", "no heal task " + request.taskId());
+      throw SqlIds.notFound("task", "Heal task " + request.taskId() + " does not exist");
     }
     var row = rows.iterator().next();
     if (row.getInteger("settled") == request.attempt()) {
@@ -121,7 +124,7 @@ public final class HealTaskCompleter {
       throw HealClaimRepository.lost(request.taskId());
     }
     if (!row.getString("state").equals("open")) {
-      // Closed while it was worked on, because the segment died.
+      // The task was closed during the attempt because its segment was deleted.
       return true;
     }
     if (!request.owner().equals(row.getString("owner"))) {
@@ -134,8 +137,8 @@ public final class HealTaskCompleter {
     return rows.size() > 0 && rows.iterator().next().getBoolean(0);
   }
 
-  /// What is said to be gone but lives goes back into the queue: damage is never dropped on a
-  /// mistake.
+  /// A task reported as gone is requeued if its segment is still live, so a worker's mistake cannot
+  /// discard damage.
   private static Future<EmptyResponse> apply(SqlConnection tx, SettleHeal request, boolean live) {
     long taskId = request.taskId();
     boolean mended = request.outcome().equals("healed") || request.outcome().equals("healthy");

@@ -27,13 +27,14 @@ import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Finds segments that are narrower than they should be, and puts others in their place.
+/// Enqueues segments whose layout is narrower than their bucket's, and replaces them with the
+/// rewritten segments.
 public final class RestripeRepository {
-  /// Smaller ones are copies, however many origins there are.
+  /// Segments up to this size are always replicated instead of erasure coded.
   private static final long SMALL_BYTES = 131_072;
 
-  /// Every copy lies where it can be written now, and a failure domain that has room for one has
-  /// none: what is written anew is then written to all that have one, and to more.
+  /// SQL condition: all replicas are on writable origins, and another failure domain has capacity
+  /// for one. A rewrite then increases the replica count.
   private static final String LACKS_COPIES =
       """
       c.k = 1 AND (
@@ -104,7 +105,7 @@ public final class RestripeRepository {
         });
   }
 
-  /// The change that a swap is.
+  /// The change log payload for a replaced segment.
   public record SegmentRelaid(String oldWriteId, String ownerId, Segment segment) {}
 
   public Future<SegmentSwapped> swap(SwapSegment request) {
@@ -160,7 +161,7 @@ public final class RestripeRepository {
       throw HealClaimRepository.lost(request.taskId());
     }
     if (request.segment().sizeBytes() != old.getLong("size_bytes")) {
-      throw SqlIds.invalid("the new segment does not hold the bytes of the old one");
+      throw SqlIds.invalid("The replacement segment differs in size from the original");
     }
   }
 
@@ -179,7 +180,7 @@ public final class RestripeRepository {
         .map(_ -> new SegmentSwapped(true));
   }
 
-  /// @param at when it happened; null: now
+  /// @param at the time of the replacement, or null for now
   private static Future<?> replace(
       SqlClient client,
       String oldWriteId,

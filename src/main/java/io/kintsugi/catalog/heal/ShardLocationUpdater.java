@@ -24,9 +24,10 @@ import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Pointing location rows to rebuilt copies.
+/// Updates shard locations to reconstructed copies by compare-and-set, under a heal claim.
 public final class ShardLocationUpdater {
-  /// It may have to be changed in the end, see [#PACKED]; who waits for it holds no claim yet.
+  /// Takes an update lock because [#REFRESH_PACKED] may change the row. Must precede the lock on
+  /// the claim.
   static final String LOCK_SEGMENT =
       "SELECT live FROM segment WHERE write_id = $1 FOR NO KEY UPDATE";
 
@@ -34,8 +35,8 @@ public final class ShardLocationUpdater {
       "SELECT 1 FROM heal_task WHERE task_id = $1 AND attempt = $2 AND write_id = $3"
           + " AND state = 'open' AND owner IS NOT NULL FOR SHARE";
 
-  /// A row that points to the new copy already was moved by this very question, asked before. What
-  /// it pointed to until now is a remnant.
+  /// Turns each replaced location into a garbage shard. Locations that already refer to the new
+  /// copy count as moved, which makes retries idempotent.
   private static final String MOVE =
       """
       WITH wish AS (
@@ -70,8 +71,8 @@ public final class ShardLocationUpdater {
       ORDER BY 1
       """;
 
-  /// Adds a copy beside those of absent origins, unless one is there that can be counted on; `$2`:
-  /// whatever is there.
+  /// Adds a copy next to those on origins that are out, unless a usable one exists. `$2` skips that
+  /// check.
   private static final String ADD =
       """
       WITH wish AS (
@@ -110,7 +111,7 @@ public final class ShardLocationUpdater {
           ORDER BY 1
           """;
 
-  /// Whether all of its shards lie in packs now.
+  /// Recomputes whether all shards of the segment are in packs.
   static final String PACKED =
       """
       UPDATE segment s SET packed = n.packed
@@ -174,16 +175,15 @@ public final class ShardLocationUpdater {
     return rows.size() > 0 && rows.iterator().next().getBoolean(0);
   }
 
-  /// What changed: indexes that point to the copies named, and whether any did not before.
+  /// The shard indexes that have the requested location, and whether any row changed.
   private record Pointed(List<Integer> indexes, boolean now) {}
 
-  /// Does what a change tells of, whatever else is there.
+  /// Applies a journaled move without checking the session, the claim or other copies.
   public static Future<?> replay(SqlConnection tx, MoveShards moved) {
     var writeId = SqlIds.uuid(moved.writeId());
     return point(tx, writeId, moved.moves(), true).compose(_ -> Database.run(tx, PACKED, writeId));
   }
 
-  /// Points rows of a segment to other copies, or adds them.
   private static Future<Pointed> point(
       SqlConnection tx, UUID writeId, List<Move> moves, boolean whatever) {
     var moved =

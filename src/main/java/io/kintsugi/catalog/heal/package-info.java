@@ -1,4 +1,4 @@
-/// Describe this package.
+/// The durable heal queue and the shard location updates made by heal workers.
 @NullMarked
 package io.kintsugi.catalog.heal;
 

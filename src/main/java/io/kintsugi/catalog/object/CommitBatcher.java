@@ -18,14 +18,13 @@ import java.util.HashSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Gathers commits into batches: what comes while one is under way goes into the next. A batch is
-/// one transaction; a member that may not commit drops out of it alone.
+/// Groups concurrent object commits into one transaction (group commit). Commits that arrive while
+/// a batch is running form the next batch. A rejected commit does not affect the others.
 public final class CommitBatcher {
   private static final int BATCH_MAX = 64;
   private static final Duration LINGER = Duration.ofMillis(2);
   private static final int ROUNDS_MAX = 50;
 
-  /// One commit that somebody waits for.
   static final class Member {
     final CommitObject request;
     final Promise<Committed> promise = Promise.promise();
@@ -36,13 +35,13 @@ public final class CommitBatcher {
     }
   }
 
-  /// What became of one member in one batch.
+  /// The outcome of one commit in a batch.
   sealed interface Outcome {
     record Done(Committed committed) implements Outcome {}
 
     record Refused(KintsugiException failure) implements Outcome {}
 
-    /// Another transaction made the key in the meantime: look again.
+    /// A concurrent transaction created the key; the commit joins the next batch.
     record Again() implements Outcome {}
   }
 
@@ -52,7 +51,7 @@ public final class CommitBatcher {
   private final ArrayDeque<Member> waiting = new ArrayDeque<>();
   private boolean scheduled;
 
-  /// As many were in a batch lately.
+  /// A decaying maximum of recent batch sizes.
   private int expected;
 
   private RuntimeEnvironment.@Nullable Timer lingering;
@@ -71,7 +70,7 @@ public final class CommitBatcher {
     return member.promise.future();
   }
 
-  /// Lingers only if company is to be expected, so that a lone writer waits for nobody.
+  /// Delays a batch only while it is smaller than expected, so a single writer never waits.
   private void schedule() {
     if (waiting.size() >= expected) {
       if (!scheduled) {
@@ -98,7 +97,7 @@ public final class CommitBatcher {
             () -> {
               scheduled = false;
               var batch = nextBatch();
-              // One small batch does not say that the crowd has gone.
+              // Decay slowly, since one small batch does not mean that the load has ended.
               expected = Math.max(batch.size(), expected - Math.ceilDiv(expected, 8));
               return commitTogether(batch);
             })
@@ -109,7 +108,8 @@ public final class CommitBatcher {
         });
   }
 
-  /// At most one member per key: a later one must see what became of the earlier.
+  /// Takes at most one commit per key, because a later commit depends on the result of the earlier
+  /// one.
   private List<Member> nextBatch() {
     var batch = new ArrayList<Member>();
     var keys = new HashSet<String>();
@@ -141,7 +141,7 @@ public final class CommitBatcher {
         .recover(cause -> apart(batch, KintsugiException.from(cause)));
   }
 
-  /// What spoiled the whole transaction is somewhere in one member: alone, it spoils only its own.
+  /// If one commit may have failed the batch, retries each separately to isolate it.
   private Future<Void> apart(List<Member> batch, KintsugiException failure) {
     boolean memberAtFault =
         failure.is(FailureCode.INTERNAL_ERROR) || failure.is(FailureCode.CONFLICT);
@@ -159,7 +159,7 @@ public final class CommitBatcher {
   private void settle(Member member, Outcome outcome, CatalogRollbackDetector.Known before) {
     switch (outcome) {
       case Outcome.Done(var committed) -> {
-        // The journal learns of it later: until then only this process knows what it acknowledged.
+        // Until the commit is journaled, only this process can detect its rollback.
         db.progress().made(committed.seq(), before);
         member.promise.complete(committed);
       }
@@ -167,7 +167,7 @@ public final class CommitBatcher {
       case Outcome.Again() -> {
         if (++member.rounds > ROUNDS_MAX) {
           member.promise.fail(
-              KintsugiException.of(FailureCode.UNAVAILABLE, "too many writers of one key"));
+              KintsugiException.of(FailureCode.UNAVAILABLE, "Too many concurrent writes to the same key. Try again."));
         } else {
           waiting.addFirst(member);
         }

@@ -17,37 +17,35 @@ import java.util.Locale;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// What becomes of one member of a commit batch, given what the database said under its locks.
+/// Decides the outcome of one object commit from the state read under the transaction's locks.
 @Pure
 public sealed interface CommitDecision {
-  /// It was committed before: the same answer again.
+  /// The request is a retry and gets the original result.
   record Known(Committed committed) implements CommitDecision {}
 
-  /// It drops out alone.
+  /// The commit fails without affecting the rest of its batch.
   record Refused(KintsugiException failure) implements CommitDecision {}
 
-  /// Nothing is alive of the key.
+  /// The key has no version yet.
   record Create(int bucketId, boolean nullVersion) implements CommitDecision {}
 
-  /// The key's current version gives way.
+  /// The commit supersedes the key's current version.
   record Replace(int bucketId, VersioningMode.Succession succession) implements CommitDecision {}
 
-  /// Another transaction made the key after our look: decide again.
+  /// A concurrent transaction created the key, so the commit must be decided again.
   record Raced() implements CommitDecision {}
 
-  /// The current version of a key.
-  ///
-  /// @param etag null if it is a delete marker: then there is no object
+  /// A version of a key; `etag` is null for a delete marker.
   record Head(UUID versionId, @Nullable String etag, boolean nullVersion) {}
 
-  /// A version that exists already.
   record KnownVersion(String bucketAndKey, Committed committed) {}
 
-  /// What the locks showed.
+  /// The state read under the locks.
   ///
-  /// @param lowWater of the session; null if it may not write
-  /// @param bucket null if there is no such bucket
-  /// @param pastNull the key's null version, if it is alive and not the current one
+  /// @param lowWatermark null if the session is closed or expired
+  /// @param bucket null if the bucket does not exist
+  /// @param head the key's current version
+  /// @param noncurrentNull the key's null version if it exists and is not current
   record Seen(
       @Nullable KnownVersion known,
       @Nullable Long lowWater,
@@ -60,7 +58,7 @@ public sealed interface CommitDecision {
     if (known != null) {
       return known.bucketAndKey().equals(member.bucket() + "/" + member.key())
           ? new Known(known.committed())
-          : new Refused(SqlIds.conflict("version", "version id of another key"));
+          : new Refused(SqlIds.conflict("version", "The version id is already used by another key"));
     }
     var session = session(member.sessionId(), member.segments(), seen.lowWater());
     if (session != null) {
@@ -74,7 +72,7 @@ public sealed interface CommitDecision {
     if (!holds(member.condition(), head == null ? null : head.etag())) {
       return new Refused(
           KintsugiException.of(
-              FailureCode.PRECONDITION_FAILED, "the condition on " + member.key() + " is not met"));
+              FailureCode.PRECONDITION_FAILED, "The precondition on key " + member.key() + " is not met"));
     }
     var succession = bucket.versioning().succeed(head, seen.pastNull());
     return head == null
@@ -82,7 +80,7 @@ public sealed interface CommitDecision {
         : new Replace(bucket.id(), succession);
   }
 
-  /// Null if the session may commit these segments.
+  /// Returns the reason the session cannot commit these segments, or null if it can.
   static @Nullable KintsugiException session(
       String sessionId, List<Segment> segments, @Nullable Long lowWater) {
     if (lowWater == null) {
@@ -91,7 +89,7 @@ public sealed interface CommitDecision {
     for (var segment : segments) {
       if (isBelow(segment.writeId(), lowWater)
           || segment.locations().stream().anyMatch(l -> isBelow(l.attemptId(), lowWater))) {
-        return SqlIds.conflict("session", "the write is below the low water of its session");
+        return SqlIds.conflict("session", "Cannot commit: the write is below the low watermark of session " + sessionId);
       }
     }
     return null;
@@ -101,7 +99,7 @@ public sealed interface CommitDecision {
     return Long.compareUnsigned(Long.parseUnsignedLong(id, 16, 32, 16), lowWater) < 0;
   }
 
-  /// Whether a condition holds of the current ETag, null if there is no current version.
+  /// Evaluates a precondition against the current ETag, which is null if there is no object.
   static boolean holds(WritePrecondition condition, @Nullable String etag) {
     var match = condition.ifMatch();
     var noneMatch = condition.ifNoneMatch();
@@ -111,14 +109,14 @@ public sealed interface CommitDecision {
     return matches && differs;
   }
 
-  /// Refuses what no state of the catalog could make right.
+  /// Rejects requests that are invalid regardless of the catalog's state.
   static void require(CommitObject request) {
     SqlIds.requireKey(request.key());
     requireInfo(request.info());
     SqlIds.uuid(request.versionId());
     requireSegments(request.sessionId(), request.segments(), request.info().sizeBytes());
     if (!request.segments().getFirst().writeId().equals(request.versionId())) {
-      throw SqlIds.invalid("the version id is not the write id of the first segment");
+      throw SqlIds.invalid("The version id must equal the write id of the first segment");
     }
   }
 
@@ -132,19 +130,19 @@ public sealed interface CommitDecision {
   static void requireSegments(String sessionId, List<Segment> segments, long sizeBytes) {
     long offset = 0;
     if (segments.isEmpty()) {
-      throw SqlIds.invalid("there is no segment");
+      throw SqlIds.invalid("At least one segment is required");
     }
     for (int i = 0; i < segments.size(); i++) {
       var segment = segments.get(i);
       if (segment.ordinal() != i || segment.offset() != offset || segment.sizeBytes() < 0) {
-        throw SqlIds.invalid("the segments do not follow one another");
+        throw SqlIds.invalid("Segments must be ordered and contiguous");
       }
       offset += segment.sizeBytes();
       requireSession(sessionId, segment.writeId());
       requireShards(sessionId, segment);
     }
     if (offset != sizeBytes) {
-      throw SqlIds.invalid("the segments hold " + offset + " bytes, not " + sizeBytes);
+      throw SqlIds.invalid("The segments total " + offset + " bytes, expected " + sizeBytes);
     }
   }
 
@@ -154,12 +152,12 @@ public sealed interface CommitDecision {
     for (ShardLocation location : segment.locations()) {
       requireSession(sessionId, location.attemptId());
       if (location.index() < 0 || location.index() >= shards || !indexes.add(location.index())) {
-        throw SqlIds.invalid("shard index " + location.index() + " is out of range or there twice");
+        throw SqlIds.invalid("Shard index " + location.index() + " is out of range or duplicated");
       }
       requirePlace(location);
     }
     if (indexes.size() != shards || segment.shardSha256().size() != shards) {
-      throw SqlIds.invalid("a segment of " + segment.layout() + " has " + shards + " shards");
+      throw SqlIds.invalid("A segment with layout " + segment.layout() + " must have " + shards + " shards");
     }
     requireDigest(segment.footerSha256());
     segment.shardSha256().forEach(CommitDecision::requireDigest);
@@ -168,7 +166,7 @@ public sealed interface CommitDecision {
   static void requirePlace(ShardLocation location) {
     var packed = location.packed();
     if (packed != null && (!packed.pack().startsWith("packs/") || packed.offset() < 0)) {
-      throw SqlIds.invalid("no place in a pack: " + packed);
+      throw SqlIds.invalid("Invalid pack location: " + packed);
     }
   }
 
@@ -177,14 +175,14 @@ public sealed interface CommitDecision {
         hex.length() == 64
             && hex.chars().allMatch(c -> (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'));
     if (!good) {
-      throw SqlIds.invalid("a SHA-256 is 64 hex digits");
+      throw SqlIds.invalid("A SHA-256 digest must have 64 hex digits");
     }
   }
 
   static void requireSession(String sessionId, String id) {
     SqlIds.uuid(id);
     if (!id.startsWith(sessionId.toLowerCase(Locale.ROOT)) || sessionId.length() != 16) {
-      throw SqlIds.invalid("id " + id + " is not of session " + sessionId);
+      throw SqlIds.invalid("Id " + id + " does not belong to session " + sessionId);
     }
   }
 }

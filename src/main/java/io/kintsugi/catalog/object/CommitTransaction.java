@@ -37,11 +37,12 @@ import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// One transaction with many commits of distinct keys. Three exchanges with the database: locks
-/// (sessions by id, buckets, keys in byte order) and what they show; keys that are new; all the
-/// rest, the seq last.
+/// Commits a batch of objects with distinct keys in one transaction.
+///
+/// Statements are pipelined in three round trips: lock and read (sessions, buckets, then keys, each
+/// in sorted order); insert new keys; write everything else, with the change log last.
 public final class CommitTransaction {
-  /// Writes whose shards may lie whole on the origins, though they were refused.
+  /// The change log payload for rejected writes, whose shards a rebuild must not import.
   public record RefusedWrites(List<String> versionIds) {}
 
   private final List<CommitObject> members;
@@ -52,10 +53,10 @@ public final class CommitTransaction {
   private final Map<UUID, KnownVersion> known = new HashMap<>();
   private final Set<ShardLocation> condemned = new HashSet<>();
 
-  /// What the journal needs to do the commit again.
+  /// The change log payload for a committed object.
   ///
-  /// @param nullVersion written while the bucket kept no versions
-  /// @param died the versions that it replaced; the others of its key live on
+  /// @param nullVersion whether it was written while versioning was off
+  /// @param deletedVersionIds the versions it overwrote
   public record Entered(
       String bucket,
       String key,
@@ -69,7 +70,7 @@ public final class CommitTransaction {
     this.members = members;
   }
 
-  /// One outcome per member, in their order.
+  /// Returns one outcome per request, in request order.
   Future<List<Outcome>> run(SqlConnection tx) {
     return lock(tx)
         .map(_ -> members.stream().map(this::decide).toList())
@@ -105,7 +106,7 @@ public final class CommitTransaction {
     return members.stream().map(member -> new BucketKey(member.bucket(), member.key()));
   }
 
-  /// Only where versioning is suspended can a version other than the current one have to die.
+  /// A commit can overwrite a noncurrent version only while versioning is suspended.
   private Future<Void> findPastNulls(SqlConnection tx) {
     var suspended =
         members.stream()
@@ -154,7 +155,7 @@ public final class CommitTransaction {
         : decision;
   }
 
-  /// Inserts the keys that are new. Whoever inserted one of them first, after our look, wins.
+  /// A commit whose key was inserted concurrently becomes [Raced].
   private Future<List<CommitDecision>> create(SqlConnection tx, List<CommitDecision> decisions) {
     var indexes = new ArrayList<Integer>();
     for (int i = 0; i < members.size(); i++) {
@@ -253,7 +254,7 @@ public final class CommitTransaction {
     var gone = Future.all(ObjectRowMapper.supersede(tx, past), DeadSegmentMarker.bury(tx, dead));
     var kept = Future.all(segments.insert(tx), missed.insert(tx), refuse(tx, refused));
     var rest = Future.all(heads, gone, kept);
-    // Nothing dies in most batches, and then nothing that was sent can bring further statements.
+    // Without deletions there are no follow-up statements, so the append can be pipelined.
     var base = dead.isEmpty() ? tick.take(tx) : rest.compose(_ -> tick.take(tx));
     return rest.compose(_ -> base).map(before -> outcomes(decisions, places, before));
   }
@@ -267,7 +268,7 @@ public final class CommitTransaction {
             (Object) versionIds.stream().map(SqlIds::uuid).toArray(UUID[]::new));
   }
 
-  /// The member's place in the tick, from 1.
+  /// Returns the 1-based position of the change in this transaction.
   private static int enter(
       CommitObject member, ChangeSequencer.Birth birth, List<UUID> dead, ChangeSequencer tick) {
     int place =

@@ -7,8 +7,8 @@ import io.vertx.sqlclient.SqlConnection;
 import java.util.List;
 import java.util.UUID;
 
-/// What happens to segments whose version or part is no longer current: they stay in their rows,
-/// but are neither scanned nor healed any more.
+/// Marks the segments of deleted versions and parts as dead and closes their heal tasks. Dead
+/// segments await garbage collection and are no longer scanned or healed.
 final class DeadSegmentMarker {
   private static final String OF_OWNERS =
       "((owner_id = ANY($1::uuid[]) AND owner_id <> write_id)"
@@ -16,8 +16,8 @@ final class DeadSegmentMarker {
 
   private DeadSegmentMarker() {}
 
-  /// Three statements, for each must see what the one before had to wait for: first the segments
-  /// that are put in the place of others meanwhile, then heal rows.
+  /// Uses three statements so that each sees what was committed while the previous one waited for
+  /// locks: first restriped segments, then new heal tasks.
   static Future<Void> bury(SqlConnection tx, List<UUID> owners) {
     if (owners.isEmpty()) {
       return Future.succeededFuture();

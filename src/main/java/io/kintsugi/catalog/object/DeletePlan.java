@@ -26,13 +26,14 @@ import java.util.UUID;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/// What one question deletes, wish by wish: which versions die, which markers are born, and which
-/// keys need another current version. A later wish sees what became of the earlier ones.
+/// Computes the effects of a multi-key delete in memory: the versions to delete, the delete markers
+/// to add and the keys that need a new current version. Each entry sees the effects of the earlier
+/// ones.
 public final class DeletePlan {
-  /// What the journal needs to set a delete marker again.
+  /// The change log payload for a new delete marker.
   ///
-  /// @param nullVersion set while versioning was suspended
-  /// @param died the versions that it replaced; the others of its key live on
+  /// @param nullVersion whether it was added while versioning was suspended
+  /// @param deletedVersionIds the versions it overwrote
   public record MarkerSet(
       String bucket,
       String key,
@@ -41,7 +42,6 @@ public final class DeletePlan {
       boolean nullVersion,
       List<String> died) {}
 
-  /// What is known of one key.
   private static final class Known {
     @Nullable Head head;
     @Nullable Head pastNull;
@@ -69,22 +69,19 @@ public final class DeletePlan {
     return keys.computeIfAbsent(key, _ -> new Known());
   }
 
-  /// Says which version of a key is the current one.
   void current(String key, Head head) {
     known(key).head = head;
   }
 
-  /// Says which other version of a key is its null version.
   void pastNull(String key, Head version) {
     known(key).pastNull = version;
   }
 
-  /// Says that a version which is named is alive, though not the current one.
   void past(String key, Head version) {
     known(key).past.put(version.versionId(), version);
   }
 
-  /// What is not there cannot be deleted, which is no error; a condition is judged all the same.
+  /// Plans one deletion. A missing target is not an error, but the precondition is still evaluated.
   void delete(DeleteKey request) {
     var known = known(request.key());
     var target = request.versionId() == null ? current(known) : named(known, request.versionId());
@@ -134,7 +131,7 @@ public final class DeletePlan {
         new DeletedKey(request.key(), target != null, null, request.versionId(), markerId));
   }
 
-  /// One marker says it for all who ask for it together.
+  /// Duplicate entries for a key share one delete marker.
   private void mark(DeleteKey request, Known known, @Nullable Head target) {
     var marker = known.marker;
     if (marker == null) {
@@ -177,7 +174,7 @@ public final class DeletePlan {
     return List.copyOf(dead);
   }
 
-  /// Keys whose current version dies without another in its place.
+  /// Returns the keys whose current version is deleted without a replacement.
   List<String> headless() {
     var headless = new ArrayList<String>();
     keys.forEach((key, known) -> {
@@ -188,7 +185,7 @@ public final class DeletePlan {
     return headless;
   }
 
-  /// Versions that live on behind a marker.
+  /// Returns the versions that a new delete marker makes noncurrent.
   List<UUID> superseded() {
     var superseded = new ArrayList<UUID>();
     for (var known : keys.values()) {
@@ -200,12 +197,12 @@ public final class DeletePlan {
     return superseded;
   }
 
-  /// Markers of keys of which nothing was alive.
+  /// Returns the delete markers of keys that had no version.
   UnnestParameters created() {
     return markers(false);
   }
 
-  /// Markers of keys that had a current version.
+  /// Returns the delete markers of keys that had a current version.
   UnnestParameters replaced() {
     return markers(true);
   }

@@ -9,8 +9,8 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlClient;
 import java.util.List;
 
-/// Shards that had not landed when their object was committed: each such segment has a heal row,
-/// due at once, from the same transaction on.
+/// Enqueues heal tasks, in the commit's transaction, for shards that were not durable when their
+/// segment was committed.
 public final class MissedShardEnqueuer {
   private static final String INSERT =
       """

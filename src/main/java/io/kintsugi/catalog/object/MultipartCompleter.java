@@ -29,15 +29,15 @@ import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Completing an upload: the segments of its parts become the segments of an object, in one
-/// transaction and without moving a byte.
+/// Completes a multipart upload in one transaction by reassigning the segments of its parts to the
+/// new version. No data is copied.
 public final class MultipartCompleter {
   private static final String PARTS =
       "SELECT number, part_id, size_bytes, etag, segments FROM part WHERE upload_id = $1";
 
-  /// The segments of part `u.part_id` come to stand behind those of the parts before it. The first
-  /// of each and the others are found apart: joined by one condition for both, each part would read
-  /// the index of all others that there are.
+  /// Assigns the segments of each part to version `$1` and shifts their ordinals and offsets. First
+  /// and later segments are selected separately, because a combined condition would scan the entire
+  /// index once per part.
   public static final String ADOPT =
       """
       WITH u AS (
@@ -63,10 +63,10 @@ public final class MultipartCompleter {
     this.env = env;
   }
 
-  /// What the journal needs to bind the parts to the version.
+  /// The change log payload for a completed upload.
   ///
-  /// @param nullVersion written while the bucket kept no versions
-  /// @param died the versions that it replaced; the others of its key live on
+  /// @param nullVersion whether it was completed while versioning was off
+  /// @param deletedVersionIds the versions it overwrote
   public record Completed(
       String bucket,
       String key,
@@ -79,7 +79,7 @@ public final class MultipartCompleter {
     public record PartOf(int number, String partId) {}
   }
 
-  /// Where a completion stands, under its locks.
+  /// A completion request with the state read under its locks.
   private record Draft(
       CompleteUpload request,
       UUID uploadId,
@@ -105,7 +105,7 @@ public final class MultipartCompleter {
         .onSuccess(_ -> CrashPoint.COMPLETE_MADE.pass());
   }
 
-  /// Whatever is no MD5 is refused later, as naming no part.
+  /// Returns a placeholder if an ETag is malformed; part validation rejects the request later.
   private Future<String> etag(List<PartRef> parts) {
     boolean digests = parts.stream().allMatch(ref -> ref.etag().matches("[0-9a-fA-F]{32}"));
     return digests
@@ -151,7 +151,7 @@ public final class MultipartCompleter {
     return Database.run(tx, ObjectRowMapper.FIND_VERSIONS, (Object) new UUID[] {versionId})
         .map(rows -> {
           if (rows.size() == 0) {
-            // What it became is dead, and so long that nothing is left of it.
+            // The resulting version has since been deleted and purged.
             throw MultipartUploadRepository.noUpload(request.uploadId());
           }
           var row = rows.iterator().next();
@@ -195,7 +195,7 @@ public final class MultipartCompleter {
           if (!CommitDecision.holds(request.condition(), head == null ? null : head.etag())) {
             throw KintsugiException.of(
                 FailureCode.PRECONDITION_FAILED,
-                "the condition on " + request.key() + " is not met");
+                "The precondition on key " + request.key() + " is not met");
           }
           var succession = draft.bucket().versioning().succeed(head, pastNulls.result().get(key));
           return write(tx, draft, head != null, succession, birth(draft, succession, etag));

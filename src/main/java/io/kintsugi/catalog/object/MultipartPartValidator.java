@@ -13,7 +13,8 @@ import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Whether the parts that a client names make an object.
+/// Validates the part list of a completion request against the stored parts, and computes the
+/// multipart ETag.
 @Pure
 public final class MultipartPartValidator {
   static final int PARTS_MAX = 10_000;
@@ -22,31 +23,30 @@ public final class MultipartPartValidator {
 
   private MultipartPartValidator() {}
 
-  /// A part as it is kept.
   record Kept(int number, UUID partId, long sizeBytes, String etag, int segments) {}
 
-  /// Null if they do.
+  /// Returns the reason the part list is invalid, or null if it is valid.
   ///
-  /// @param sizeBytes what they must come to; null: whatever they do
+  /// @param sizeBytes the expected total size, or null to skip that check
   static @Nullable KintsugiException refusal(
       List<PartRef> named, Map<Integer, Kept> kept, @Nullable Long sizeBytes) {
     if (named.isEmpty() || named.size() > PARTS_MAX) {
-      return failure("invalid-part", "name 1 to " + PARTS_MAX + " parts");
+      return failure("invalid-part", "The request must list 1 to " + PARTS_MAX + " parts");
     }
     long foundBytes = 0;
     for (int i = 0; i < named.size(); i++) {
       var ref = named.get(i);
       if (i > 0 && ref.number() <= named.get(i - 1).number()) {
-        return failure("invalid-part-order", "part numbers must ascend");
+        return failure("invalid-part-order", "Part numbers must be in ascending order");
       }
       var part = kept.get(ref.number());
       if (part == null || !part.etag().equals(normal(ref.etag()))) {
-        return failure("invalid-part", "no part " + ref.number() + " with that etag");
+        return failure("invalid-part", "Part " + ref.number() + " does not exist or has a different ETag");
       }
       foundBytes += part.sizeBytes();
     }
     if (sizeBytes != null && sizeBytes != foundBytes) {
-      return failure("size", "the parts come to " + foundBytes + " bytes, not " + sizeBytes);
+      return failure("size", "The parts total " + foundBytes + " bytes, expected " + sizeBytes);
     }
     return tooSmall(named, kept);
   }
@@ -58,7 +58,7 @@ public final class MultipartPartValidator {
       if (part != null && part.sizeBytes() < PART_BYTES_MIN) {
         return KintsugiException.of(
             FailureCode.INVALID_REQUEST,
-            "part " + ref.number() + " has less than 5 MiB and is not the last",
+            "Part " + ref.number() + " is smaller than 5 MiB and is not the last part",
             "what",
             "entity-too-small");
       }
@@ -66,7 +66,7 @@ public final class MultipartPartValidator {
     return null;
   }
 
-  /// One line per part: what a completion asked for again is compared with.
+  /// Returns a canonical form of the part list, which is stored to recognize retries.
   public static String named(List<PartRef> parts) {
     var text = new StringBuilder();
     parts.forEach(
@@ -74,7 +74,7 @@ public final class MultipartPartValidator {
     return text.toString();
   }
 
-  /// MD5 over the parts' MD5s, and how many there were.
+  /// Returns the MD5 of the parts' MD5s, followed by the part count.
   static String etag(List<PartRef> parts) {
     try {
       var md5 = MessageDigest.getInstance("MD5");

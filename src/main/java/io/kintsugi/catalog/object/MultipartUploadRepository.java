@@ -29,13 +29,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 
-/// Multipart uploads and their parts, until they are completed or aborted.
+/// Stores multipart uploads and their parts until they are completed or aborted.
 public final class MultipartUploadRepository {
   static final String COLUMNS =
       "u.upload_id, u.key, u.content_type, u.headers, u.metadata, u.created, u.state,"
           + " u.version_id, u.named, b.bucket_id, b.name";
 
-  /// One upload that its bucket and key name too; all parameters must match.
+  /// Finds an upload only if its id, bucket and key all match.
   static final String FIND =
       "SELECT "
           + COLUMNS
@@ -66,7 +66,7 @@ public final class MultipartUploadRepository {
     this.env = env;
   }
 
-  /// The id begins with the time, so that ids of one key sort by age.
+  /// Creates an upload. Its id starts with a timestamp, so the uploads of a key sort by age.
   public Future<Upload> create(CreateUpload request) {
     SqlIds.requireKey(request.key());
     CommitDecision.requireInfo(request.info());
@@ -125,7 +125,7 @@ public final class MultipartUploadRepository {
     SqlIds.requireText("key marker", afterKey);
     var afterId = request.afterId() == null ? null : SqlIds.uuidOrNull(request.afterId());
     var behind = SqlKeyOrder.behind(request.prefix());
-    // A marker without an id is behind all uploads of its key.
+    // A key marker without an upload id skips all uploads of that key.
     var from = request.afterKey() == null ? FIRST_ID : LAST_ID;
     return db.query("SELECT 1 FROM bucket WHERE name = $1", request.bucket())
         .compose(rows -> {
@@ -150,7 +150,7 @@ public final class MultipartUploadRepository {
         });
   }
 
-  /// Sessions first, then the upload, then the part: the order in which everybody locks.
+  /// Commits a part. Follows the global lock order: session, upload, part.
   public Future<Part> commitPart(CommitPart request) {
     requirePart(request);
     var uploadId = id(request.uploadId());
@@ -198,10 +198,10 @@ public final class MultipartUploadRepository {
 
   private static void requirePart(CommitPart request) {
     if (request.number() < 1 || request.number() > MultipartPartValidator.PARTS_MAX) {
-      throw SqlIds.invalid("a part's number is 1 to " + MultipartPartValidator.PARTS_MAX);
+      throw SqlIds.invalid("The part number must be between 1 and " + MultipartPartValidator.PARTS_MAX);
     }
     if (!MultipartPartValidator.isMd5(request.etag())) {
-      throw SqlIds.invalid("a part's etag is the MD5 of its bytes in 32 hex digits");
+      throw SqlIds.invalid("The part ETag must be an MD5 digest of 32 hex digits");
     }
     CommitDecision.requireSegments(request.sessionId(), request.segments(), request.sizeBytes());
   }
@@ -229,8 +229,8 @@ public final class MultipartUploadRepository {
                 }));
   }
 
-  /// What is taken away here is what is buried then, and nothing else: of several who write the
-  /// same part at once all but the first find nothing to take away.
+  /// Returns only the part this transaction deleted, so concurrent writers of the same number never
+  /// mark each other's segments dead by mistake.
   private static Future<List<UUID>> replaced(SqlConnection tx, UUID uploadId, int number) {
     return removed(
         tx,
@@ -239,7 +239,7 @@ public final class MultipartUploadRepository {
         number);
   }
 
-  /// Whoever finds the part there again, because somebody else was quicker, begins anew.
+  /// Retries the transaction if a concurrent writer inserted the part first.
   private static Future<Part> save(
       SqlConnection tx, CommitPart request, UUID uploadId, UUID partId) {
     return Database.run(
@@ -285,7 +285,7 @@ public final class MultipartUploadRepository {
         .map(_ -> new EmptyResponse());
   }
 
-  /// Ends all that are open in a bucket which is about to go, and notes so.
+  /// Aborts all open uploads of a bucket that is being deleted.
   public static Future<Void> abandonAll(
       SqlConnection tx, ChangeSequencer tick, int bucketId, String bucket) {
     return Database.run(
@@ -337,7 +337,7 @@ public final class MultipartUploadRepository {
   }
 
   static KintsugiException noUpload(String uploadId) {
-    return SqlIds.notFound("upload", "no open upload " + uploadId);
+    return SqlIds.notFound("upload", "Upload " + uploadId + " does not exist or has ended");
   }
 
   private static Row open(RowSet<Row> rows, String uploadId) {

@@ -16,8 +16,8 @@ import java.util.Objects;
 import java.util.UUID;
 import java.util.stream.Stream;
 
-/// Deleting objects: the keys have no current version any more, and what they had is dead; or, in a
-/// bucket that keeps versions, a delete marker is the current one.
+/// Deletes objects and versions, or adds delete markers, by locking the keys and executing a
+/// [DeletePlan].
 public final class ObjectDeleter {
   private static final int KEYS_MAX = 1000;
 
@@ -25,8 +25,7 @@ public final class ObjectDeleter {
       "SELECT version_id, key, etag, marker, null_version FROM version"
           + " WHERE version_id = ANY($1::uuid[]) AND bucket_id = $2 AND past";
 
-  /// Of keys whose current version dies, the newest of the others becomes the current one, if there
-  /// is any.
+  /// Makes the newest remaining version of each key current, or deletes the key if none remains.
   public static final String PROMOTE =
       """
       WITH next AS (
@@ -64,7 +63,7 @@ public final class ObjectDeleter {
     }
     request.keys().forEach(key -> SqlIds.requireText("key", key.key()));
     SqlIds.requireText("bucket", request.bucket());
-    // Not again once its COMMIT is on the way: by then the key may name an object stored since.
+    // A retry after an in-doubt commit could delete an object written since.
     return db.once(tx ->
             ObjectRowMapper.lockBucket(tx, request.bucket())
                 .compose(buckets -> {
@@ -77,7 +76,7 @@ public final class ObjectDeleter {
         .onSuccess(_ -> CrashPoint.DELETE_MADE.pass());
   }
 
-  /// What the locks show may be read only once they are held, so the heads come first.
+  /// Locks the keys first, because their versions are stable only under those locks.
   private Future<Deleted> deleteIn(SqlConnection tx, LockedBucket bucket, DeleteObjects request) {
     var heads =
         Database.run(tx, ObjectRowMapper.LOCK_HEADS, ObjectRowMapper.headsToLock(keys(request)));
@@ -110,7 +109,7 @@ public final class ObjectDeleter {
         .toArray(UUID[]::new);
   }
 
-  /// A marker has no bytes whose write could have given it an id.
+  /// A delete marker has no write id, so it gets a random id.
   private UUID freshId() {
     return new UUID(env.random().nextLong(), env.random().nextLong());
   }
@@ -138,7 +137,7 @@ public final class ObjectDeleter {
         .map(_ -> new Deleted(plan.answers()));
   }
 
-  /// Whoever made one of the keys after our look must be looked at.
+  /// Retries the transaction if one of the keys was created concurrently.
   private static Future<Void> create(SqlConnection tx, DeletePlan plan) {
     var grid = plan.created();
     if (grid.isEmpty()) {

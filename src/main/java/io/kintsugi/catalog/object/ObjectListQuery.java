@@ -15,12 +15,11 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Pages of keys. With a delimiter the index is not read key by key: behind each common prefix the
-/// search goes on past all keys that begin with it.
+/// Lists the keys of a bucket page by page. With a delimiter it uses a skip scan, which seeks past
+/// all keys under each common prefix.
 public final class ObjectListQuery {
   private static final int PAGE_MAX = 1000;
 
-  /// No bound: behind every key of one bucket.
   private static final String OPEN_END = "";
 
   private static final String PLAIN =
@@ -32,7 +31,7 @@ public final class ObjectListQuery {
        ORDER BY key LIMIT $4
       """;
 
-  /// `$5` prefix, `$6` delimiter, `$7` its last character's successor.
+  /// `$5` is the prefix, `$6` the delimiter and `$7` the successor of its last character.
   private static final String SKIPPING =
       """
       WITH RECURSIVE b AS (SELECT bucket_id FROM bucket WHERE name = $1), walk AS (
@@ -122,7 +121,7 @@ public final class ObjectListQuery {
     return rows.map(found -> read(found, request.max()));
   }
 
-  /// The first text that may stand on the page; null if none may.
+  /// Returns the inclusive lower bound of the page, or null if no key can follow the cursor.
   public static @Nullable String start(ListObjects request) {
     var prefix = request.prefix();
     var after = request.after();
@@ -143,7 +142,7 @@ public final class ObjectListQuery {
     int last = delimiter.codePointBefore(delimiter.length());
     var next = SqlKeyOrder.behind(Character.toString(last));
     if (next == null) {
-      throw SqlIds.invalid("the delimiter must not end with U+10FFFF");
+      throw SqlIds.invalid("The delimiter must not end with U+10FFFF");
     }
     return next;
   }

@@ -20,7 +20,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// What objects there are.
+/// Looks up object versions and their segments for reads.
 public final class ObjectRepository {
   private static final String CURRENT =
       "SELECT b.bucket_id, b.versioning, "
@@ -35,7 +35,6 @@ public final class ObjectRepository {
           + " FROM bucket b LEFT JOIN version v ON v.version_id = $3 AND v.key = $2"
           + " AND v.bucket_id = b.bucket_id AND v.died_at IS NULL WHERE b.name = $1";
 
-  /// The one that was written while the bucket kept no versions.
   private static final String NAMED_NULL =
       "SELECT b.bucket_id, b.versioning, "
           + ObjectRowMapper.VERSION_COLUMNS
@@ -66,7 +65,7 @@ public final class ObjectRepository {
                         ObjectRowMapper.publicId(row))));
   }
 
-  /// An object may have come in ten thousand parts, and be read a piece at a time.
+  /// Loads only the segments in the range, since an object can have 10,000 parts.
   private Future<List<Segment>> segments(Row row, @Nullable Wanted wanted) {
     var owner = row.getUUID("version_id");
     if (wanted == null) {
@@ -94,7 +93,7 @@ public final class ObjectRepository {
 
   private Future<Row> version(String bucket, String key, @Nullable String versionId) {
     if (!SqlIds.isSound(bucket)) {
-      return Future.failedFuture(SqlIds.noBucket("of that name"));
+      return Future.failedFuture(SqlIds.noBucket("(invalid name)"));
     }
     if (!SqlIds.isSound(key)) {
       return Future.failedFuture(noKey(bucket, key));
@@ -133,8 +132,8 @@ public final class ObjectRepository {
     return new KintsugiException(
         FailureCode.NOT_FOUND,
         named
-            ? "version " + markerId + " of " + key + " in " + bucket + " is a delete marker"
-            : "no object " + key + " in bucket " + bucket + ": it is marked as deleted",
+            ? "Version " + markerId + " of object " + key + " in bucket " + bucket + " is a delete marker"
+            : "Object " + key + " does not exist in bucket " + bucket + ": its current version is a delete marker",
         Map.of(
             "what",
             named ? "delete-marker" : "key",
@@ -145,10 +144,10 @@ public final class ObjectRepository {
   }
 
   public static KintsugiException noKey(String bucket, String key) {
-    return SqlIds.notFound("key", "no object " + key + " in bucket " + bucket);
+    return SqlIds.notFound("key", "Object " + key + " does not exist in bucket " + bucket);
   }
 
   private static KintsugiException noVersion(String bucket, String key, String versionId) {
-    return SqlIds.notFound("version", "no version " + versionId + " of " + key + " in " + bucket);
+    return SqlIds.notFound("version", "Version " + versionId + " of object " + key + " does not exist in bucket " + bucket);
   }
 }

@@ -23,7 +23,8 @@ import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Versions and heads (the current version of a key) to rows and back.
+/// Shared statements and row mapping for the `version` and `object` tables. A *head* is a row of
+/// `object`, which points to the current version of a key.
 public final class ObjectRowMapper {
   static final String VERSION_COLUMNS =
       "v.version_id, v.seq, v.size_bytes, v.etag, v.content_type, v.headers, v.metadata,"
@@ -35,9 +36,8 @@ public final class ObjectRowMapper {
           + ", b.name, b.versioning FROM version v LEFT JOIN bucket b USING (bucket_id)"
           + " WHERE v.version_id = ANY($1::uuid[])";
 
-  /// Locks the heads of the keys `$2` in the buckets `$1`, as far as there are any, in the order in
-  /// which they are named. What stands in a subquery that locks is looked up key by key, whatever
-  /// the planner believes of the tables.
+  /// Locks the existing heads of keys `$2` in buckets `$1`, in the given order. The locking
+  /// subquery forces one index lookup per key.
   public static final String LOCK_HEADS =
       "SELECT u.bucket AS name, o.key, o.version_id, o.etag, o.marker, o.null_version"
           + " FROM unnest($1::text[], $2::text[]) AS u(bucket, key), LATERAL ("
@@ -45,8 +45,6 @@ public final class ObjectRowMapper {
           + " WHERE h.bucket_id = (SELECT b.bucket_id FROM bucket b WHERE b.name = u.bucket)"
           + " AND h.key = u.key FOR UPDATE OF h) o";
 
-  /// The null versions of the keys `$2` in the buckets `$1` that are alive and not the current
-  /// ones.
   private static final String PAST_NULLS =
       "SELECT u.bucket AS name, v.key, v.version_id, v.etag, v.marker, v.null_version"
           + " FROM unnest($1::text[], $2::text[]) AS u(bucket, key), LATERAL ("
@@ -68,16 +66,16 @@ public final class ObjectRowMapper {
           + " WHERE o.bucket_id = ANY($1::int[]) AND o.key = ANY($2::text[])"
           + " AND o.bucket_id = u.b AND o.key = u.k";
 
-  /// Versions that live on, but are no longer the current ones.
+  /// Marks versions as noncurrent.
   private static final String SUPERSEDE =
       "UPDATE version SET past = true WHERE version_id = ANY($1::uuid[])";
 
   private ObjectRowMapper() {}
 
-  /// A bucket that cannot be deleted, nor its versioning be changed, until the transaction ends.
+  /// A bucket that cannot be deleted or change its versioning mode until the transaction ends.
   public record LockedBucket(int id, VersioningMode versioning) {}
 
-  /// Keeps buckets from being deleted until the transaction ends; answers those that exist.
+  /// Takes shared locks on the buckets and returns those that exist.
   public static Future<Map<String, LockedBucket>> lockBuckets(SqlClient tx, Stream<String> names) {
     return Database.run(
             tx,
@@ -94,8 +92,8 @@ public final class ObjectRowMapper {
         });
   }
 
-  /// The same for one bucket, in a transaction that overlaps with others of its kind: together they
-  /// would keep a bucket from ever being changed.
+  /// Like [#lockBuckets], but with a fair lock, so that overlapping transactions cannot starve a
+  /// bucket update.
   static Future<Map<String, LockedBucket>> lockBucket(SqlClient tx, String name) {
     AdvisoryLocks.share(tx, name);
     return lockBuckets(tx, Stream.of(name));
@@ -108,7 +106,7 @@ public final class ObjectRowMapper {
         row.getBoolean("null_version"));
   }
 
-  /// Answers by bucket and key; only under the locks of [#LOCK_HEADS] is it the last word.
+  /// Finds null versions that are not current. The result is stable only under [#LOCK_HEADS].
   public static Future<Map<BucketKey, Head>> pastNulls(SqlClient tx, Stream<BucketKey> keys) {
     return Database.run(tx, PAST_NULLS, headsToLock(keys))
         .map(rows -> {
@@ -125,13 +123,14 @@ public final class ObjectRowMapper {
         : Database.run(tx, SUPERSEDE, (Object) versions.toArray(UUID[]::new)).mapEmpty();
   }
 
-  /// What clients call the version of a row that also says whether its bucket keeps versions.
+  /// Returns the client-visible id from a version row that includes the bucket's `versioning`
+  /// column.
   static @Nullable String publicId(Row row) {
     return VersioningMode.of(row.getString("versioning"))
         .publicId(row.getUUID("version_id"), row.getBoolean("null_version"));
   }
 
-  /// The parameters of [#LOCK_HEADS], in the order in which everybody locks.
+  /// Returns the parameters of [#LOCK_HEADS] in the global lock order.
   public static Object[] headsToLock(Stream<BucketKey> keys) {
     var grid = new UnnestParameters(UnnestParameters.Type.TEXT, UnnestParameters.Type.TEXT);
     keys.distinct()
@@ -169,7 +168,7 @@ public final class ObjectRowMapper {
         birth.nullVersion());
   }
 
-  /// As the database can keep it: times in whole microseconds.
+  /// Truncates the creation time to PostgreSQL's precision.
   public static ObjectInfo kept(ObjectInfo info) {
     return new ObjectInfo(
         info.sizeBytes(),

@@ -9,7 +9,7 @@ import io.vertx.sqlclient.SqlConnection;
 import java.time.OffsetDateTime;
 import java.util.List;
 
-/// When segments were committed that are entered now.
+/// Restores the original commit times of segments that are inserted during journal replay.
 public final class SegmentCommitTimes {
   private final UnnestParameters grid =
       new UnnestParameters(UnnestParameters.Type.ID, UnnestParameters.Type.TIME);

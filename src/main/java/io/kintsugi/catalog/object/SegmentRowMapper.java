@@ -22,7 +22,7 @@ import java.util.Map;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Segments and locations to rows and back.
+/// Inserts segments with their shard locations in batches, and maps result rows back to segments.
 public final class SegmentRowMapper {
   /// Columns of a segment `s` and one of its locations `l`.
   public static final String COLUMNS =
@@ -31,8 +31,8 @@ public final class SegmentRowMapper {
           + " l.origin_id, l.origin_incarnation, l.state = 'landed' AS landed, l.container,"
           + " l.at_offset AS pack_offset, l.length AS pack_bytes";
 
-  /// The segments of a version or part `$1`, whose first one bears the same id, as far as they hold
-  /// anything from byte `$2` to byte `$3`.
+  /// Selects the segments of version or part `$1` that overlap bytes `$2` to `$3`. The first
+  /// segment shares its owner's id.
   private static final String OF_OWNER =
       "SELECT "
           + COLUMNS
@@ -139,7 +139,7 @@ public final class SegmentRowMapper {
         .map(rows -> List.copyOf(read(rows).values()));
   }
 
-  /// Rows of [#COLUMNS] as segments by write id, in the order in which they come.
+  /// Groups rows of [#COLUMNS] into segments by write id, preserving their order.
   public static Map<UUID, Segment> read(RowSet<Row> rows) {
     var first = new LinkedHashMap<UUID, Row>();
     var locations = new LinkedHashMap<UUID, List<ShardLocation>>();

@@ -15,15 +15,14 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Pages of versions and delete markers. Whatever is alive of a key, the key has a row in `object`:
-/// that table is walked, and behind a common prefix the walk goes on past all keys that begin with
-/// it.
+/// Lists versions and delete markers page by page. Every key with a version has a row in `object`,
+/// so the query skip-scans that table like [ObjectListQuery] and joins the versions.
 public final class VersionListQuery {
   private static final int PAGE_MAX = 1000;
   private static final String OPEN_END = "";
 
-  /// `$1` bucket, `$2` first key, `$3` bound, `$4` how many, `$5` prefix, `$6` delimiter or empty,
-  /// `$7` its last character's successor.
+  /// Parameters: `$1` bucket, `$2` lower bound, `$3` upper bound, `$4` limit, `$5` prefix, `$6`
+  /// delimiter or empty, `$7` the successor of its last character.
   private static final String KEYS =
       """
       WITH RECURSIVE b AS (SELECT bucket_id FROM bucket WHERE name = $1), walk AS (
@@ -45,7 +44,7 @@ public final class VersionListQuery {
       )
       """;
 
-  /// `$8` the key whose versions begin behind the seq `$9`.
+  /// For the marker key `$8`, selects only versions older than sequence number `$9`.
   private static final String PAGE =
       KEYS
           + """
@@ -66,7 +65,7 @@ public final class VersionListQuery {
            ORDER BY w.n, v.seq DESC LIMIT $4
           """;
 
-  /// Where a version stands among those of its key, whether or not it is alive still.
+  /// Finds the sequence number of a version, even a deleted one.
   private static final String SEQ =
       "SELECT v.seq FROM bucket b JOIN version v USING (bucket_id)"
           + " WHERE b.name = $1 AND v.key = $2 AND v.version_id = $3";
@@ -105,8 +104,8 @@ public final class VersionListQuery {
     return new VersionPage(List.of(), List.of(), null, null);
   }
 
-  /// Null: from behind the whole key. Of a version that nobody knows any more, nothing is known of
-  /// what was told before it: then all that is left of its key is told, rather than too little.
+  /// Returns the version marker's sequence number, or null if there is no marker. If that version
+  /// was purged, the key is listed from its start: duplicates are preferable to omissions.
   private Future<@Nullable Long> seq(ListVersions request) {
     var key = request.afterKey();
     var version = request.afterVersion();
@@ -115,7 +114,7 @@ public final class VersionListQuery {
     }
     var named = SqlIds.uuidOrNull(version);
     if (named == null && !version.equals(VersioningMode.NULL_ID)) {
-      throw SqlIds.invalid("'" + version + "' is no version id");
+      throw SqlIds.invalid("Invalid version id '" + version + "'");
     }
     var rows =
         named == null
@@ -132,7 +131,7 @@ public final class VersionListQuery {
       return Future.succeededFuture(empty());
     }
     var end = SqlKeyOrder.behind(request.prefix());
-    // The first key may give nothing, and one entry more than asked for tells whether more follow.
+    // Fetch two extra entries: the marker key may yield nothing, and one more detects truncation.
     return db.query(
             PAGE,
             request.bucket(),
@@ -147,7 +146,7 @@ public final class VersionListQuery {
         .map(found -> read(found, request.max()));
   }
 
-  /// The first key that may stand on the page: the marker's own, if some of its versions may.
+  /// Starts at the marker key itself if some of its versions may remain to be listed.
   private static @Nullable String start(
       ListVersions request, String delimiter, @Nullable Long seq) {
     var prefix = request.prefix();

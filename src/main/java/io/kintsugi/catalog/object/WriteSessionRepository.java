@@ -24,9 +24,10 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 
-/// The rights to write. Leases run on PostgreSQL's clock.
+/// Opens, renews and closes write sessions, the leases under which shards are committed. Once a
+/// session ends, its uncommitted shards can safely be collected. Expiry uses PostgreSQL's clock.
 public final class WriteSessionRepository {
-  /// Locks sessions in id order until the transaction ends and answers those that may still write.
+  /// Locks sessions in id order and returns those that are open and unexpired.
   static final String LOCK =
       "SELECT session_id, low_water FROM write_session WHERE session_id = ANY($1::text[])"
           + " AND closed IS NULL AND lease_until > clock_timestamp()"
@@ -43,16 +44,13 @@ public final class WriteSessionRepository {
       RETURNING session_id
       """;
 
-  /// Refusals that say no more than the low water `$2` of the session `$1` does.
+  /// Deletes the rejected writes of session `$1` that its low watermark `$2` already excludes.
   public static final String FORGET_REFUSED =
       "DELETE FROM refused_write WHERE write_id >= ($1 || repeat('0', 16))::uuid"
           + " AND write_id < ($1 || lpad(to_hex($2::bigint), 16, '0'))::uuid";
 
-  /// What the journal must know of a session: which of its writes can be committed no more, so that
-  /// their shards are not taken for what was committed last.
-  ///
-  /// @param lowWater nothing below it
-  /// @param closed nothing at all
+  /// The change log payload that tells a rebuild which writes can no longer be committed: those
+  /// below the low watermark, or all if the session is closed.
   public record Settled(String sessionId, long lowWater, boolean closed) {}
 
   private final Database db;
@@ -60,7 +58,7 @@ public final class WriteSessionRepository {
   private final RuntimeEnvironment env;
   private final long leaseMillis;
 
-  /// The low water that the journal knows of, by session.
+  /// The last low watermark written to the change log, by session id.
   private final Map<String, Long> settled = new HashMap<>();
 
   public WriteSessionRepository(
@@ -71,14 +69,14 @@ public final class WriteSessionRepository {
     this.leaseMillis = leaseMillis;
   }
 
-  /// Locks a session for a transaction that overlaps with others of its kind, as commits in their
-  /// [SerialTaskQueue] do not. Together they would keep a renewal waiting, and with it all commits.
+  /// Locks a session for a transaction outside the commit queue. The fair lock keeps overlapping
+  /// transactions from starving a renewal, which would block all commits.
   public static Future<RowSet<Row>> lock(SqlConnection tx, String sessionId) {
     AdvisoryLocks.share(tx, sessionId);
     return Database.run(tx, LOCK, (Object) new String[] {sessionId});
   }
 
-  /// The id is drawn before the insert, so that a repeated insert finds its own row.
+  /// Opens a session. The id is generated outside the transaction, so a retry finds its own row.
   public Future<Session> open(OpenSession request) {
     SqlIds.requireText("holder", request.holder());
     var id = HexFormat.of().toHexDigits(env.random().nextLong());
@@ -104,14 +102,15 @@ public final class WriteSessionRepository {
             (double) leaseMillis)
         .compose(rows ->
             rows.rowCount() == 0
-                ? Future.failedFuture(SqlIds.conflict("session", "id drawn twice"))
+                ? Future.failedFuture(SqlIds.conflict("session", "Cannot open a write session: the generated id is already in use"))
                 : Future.succeededFuture());
   }
 
-  /// An expired lease stays expired: somebody may already have acted on it.
+  /// Renews a session. An expired lease is never revived, since garbage collection may have relied
+  /// on its expiry.
   public Future<Session> renew(RenewSession request) {
     if (request.lowWater() < 0) {
-      throw SqlIds.invalid("low water must not be negative");
+      throw SqlIds.invalid("The low watermark must not be negative");
     }
     boolean moved = request.lowWater() > settled.getOrDefault(request.sessionId(), 0L);
     return lane.run(() -> db.tx(tx -> renew(tx, request, moved)))
@@ -160,7 +159,7 @@ public final class WriteSessionRepository {
         .onSuccess(_ -> settled.remove(request.sessionId()));
   }
 
-  /// A session whose lease ran out can commit nothing any more, and is closed by whoever passes.
+  /// Closes expired sessions, releases their heal claims and returns their ids for [#logClosed].
   public static Future<List<String>> closeExpired(SqlClient client) {
     return Database.run(
             client,
@@ -171,7 +170,6 @@ public final class WriteSessionRepository {
         .compose(closed -> HealClaimRepository.giveBack(client, closed).map(ids(closed)));
   }
 
-  /// The same as all of a transaction.
   public static Future<?> settleExpired(SqlConnection tx) {
     return closeExpired(tx).compose(closed -> noteClosed(tx, List.of(closed)));
   }
@@ -182,7 +180,7 @@ public final class WriteSessionRepository {
     return ids;
   }
 
-  /// The last statement of a transaction that closed sessions.
+  /// Must be the last statement of a transaction that closed sessions.
   public static Future<?> noteClosed(SqlConnection tx, List<List<String>> closed) {
     return note(
         tx,
@@ -204,9 +202,9 @@ public final class WriteSessionRepository {
     return moves.isEmpty() ? forgotten : forgotten.compose(_ -> tick.take(tx));
   }
 
-  /// A process that opens its first session says so of its earlier lives: they are over, and need
-  /// not be waited for. Only what was opened before this life's first session is closed, so that
-  /// two processes that bear one name by mistake do not close each other's in turn.
+  /// Closes the sessions of the holder's earlier processes without waiting for their leases. Only
+  /// sessions older than this process's first one are closed, so two processes that accidentally
+  /// share a name do not keep closing each other's.
   private static Future<List<String>> closeEarlierLives(SqlClient client, OpenSession request) {
     return request.life() == null
         ? Future.succeededFuture(List.of())
@@ -215,6 +213,6 @@ public final class WriteSessionRepository {
   }
 
   public static KintsugiException gone(String sessionId) {
-    return SqlIds.conflict("session", "write session " + sessionId + " is closed or has expired");
+    return SqlIds.conflict("session", "Write session " + sessionId + " is closed or has expired");
   }
 }

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Object commits, deletes, lookups, listings, multipart uploads and write sessions.
 @NullMarked
 package io.kintsugi.catalog.object;
 

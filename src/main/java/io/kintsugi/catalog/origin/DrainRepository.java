@@ -29,15 +29,15 @@ import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// What is to be moved from one origin to others though nothing is wrong with it, and how far that
-/// is. The moves themselves are rows of the heal queue.
+/// Stores the state and progress of drains and rebalancing, and enqueues their shard moves as heal
+/// tasks.
 public final class DrainRepository {
   private static final int OPENED_MAX = 10_000;
   private static final Set<String> STATES = Set.of("running", "paused", "done");
   private static final Set<String> CAUSES = Set.of("drain", "rebalance");
 
-  /// A shard that some origin `$1` has, and that lies on no other that is neither one of them nor
-  /// absent, or is damaged there.
+  /// SQL condition: location `l` is on one of the origins `$1`, and no other origin that is not out
+  /// has an undamaged copy.
   private static final String NEEDED =
       "l.origin_id = ANY($1::text[]) AND s.live AND "
           + OriginOutageRepository.VALID
@@ -54,7 +54,8 @@ public final class DrainRepository {
                                    AND d.attempt_id = x.attempt_id))
           """;
 
-  /// What each origin has that lies nowhere else, where nothing counts that is away now.
+  /// Counts each origin's sole copies. Copies on origins that are merely down do not count here
+  /// either.
   static final String LEFT =
       "SELECT l.origin_id, count(*), sum(l.length)::bigint FROM location l"
           + " JOIN origin o USING (origin_id) JOIN segment s USING (write_id) WHERE "
@@ -65,7 +66,7 @@ public final class DrainRepository {
       "SELECT origin_id, state, towards, began, moved_segments, moved_bytes FROM origin_drain"
           + " ORDER BY origin_id";
 
-  /// One that has several such shards comes as often.
+  /// Yields a segment once per shard to move.
   private static final String CANDIDATES =
       "WITH spot AS MATERIALIZED ("
           + " SELECT * FROM unnest($2::text[], $3::text[], $4::bool[]) AS s(origin_id, domain,"
@@ -78,7 +79,8 @@ public final class DrainRepository {
           )
           """;
 
-  /// A failure domain that nothing of the segment lies in but what is to leave.
+  /// SQL condition: a writable failure domain has no shard of segment `c`, apart from those being
+  /// moved.
   private static final String FREE =
       """
       EXISTS (
@@ -87,7 +89,8 @@ public final class DrainRepository {
            WHERE x.write_id = c.write_id AND NOT x.origin_id = ANY($1::text[])))\
       """;
 
-  /// A copy on every origin, and so many of them elsewhere that can be counted on.
+  /// SQL condition: segment `c` is in a Replicated bucket and has at least `$7` usable replicas
+  /// elsewhere.
   private static final String SPARED =
       """
       c.k = 1 AND $7::int <= (
@@ -128,13 +131,12 @@ public final class DrainRepository {
   private static final String WAITING =
       CANDIDATES + "SELECT count(DISTINCT write_id) FROM candidate";
 
-  /// Whoever reports damage of one of them at this moment holds its row, and is waited for: what he
-  /// says of it is seen only after that.
+  /// Waits for concurrent damage reports on these tasks, so that [#DEQUEUE] sees them.
   private static final String LOCK_QUEUED =
       "SELECT FROM heal_task WHERE state = 'open' AND owner IS NULL AND cause = $1"
           + " ORDER BY write_id FOR UPDATE";
 
-  /// What nobody works on now, and of which nothing is wrong.
+  /// Closes unclaimed move tasks that have no damage and no heal request.
   private static final String UNQUEUE =
       """
       UPDATE heal_task t SET state = 'done', outcome = 'interrupted', completed = now()
@@ -175,7 +177,7 @@ public final class DrainRepository {
 
   private final Database db;
 
-  /// How far the segments were gone through, by cause.
+  /// The position of the segment scan, by cause.
   private final Map<String, Reached> reached = new HashMap<>();
 
   private @Nullable Counting counting;
@@ -199,7 +201,7 @@ public final class DrainRepository {
         });
   }
 
-  /// Who asks while it is being counted waits for that count.
+  /// Concurrent callers share one query.
   private Future<RowSet<Row>> left(List<String> ids) {
     var running = counting;
     if (running != null && running.ids().equals(ids) && !running.left().isComplete()) {
@@ -236,13 +238,13 @@ public final class DrainRepository {
     return new CatalogRegistryContract.Drains(drains);
   }
 
-  /// A drain as a change tells it.
+  /// The change log payload for a drain; a null `state` deletes it.
   public record Saved(String originId, @Nullable String state, @Nullable String towards) {}
 
   public Future<CatalogRegistryContract.Drains> save(SaveDrain request) {
     var state = request.state();
     if (state != null && !STATES.contains(state)) {
-      throw SqlIds.invalid("a drain's state is one of " + STATES.stream().sorted().toList());
+      throw SqlIds.invalid("The drain state must be one of " + STATES.stream().sorted().toList());
     }
     var cause =
         request.originId().equals(CatalogRegistryContract.REBALANCE) ? "rebalance" : "drain";
@@ -262,7 +264,8 @@ public final class DrainRepository {
         .compose(_ -> list(new ListDrains(false)));
   }
 
-  /// What begins anew counts anew; what is only paused goes on counting.
+  /// Writes the drain's state. Restarting a finished drain resets its counters; resuming a paused
+  /// one does not.
   public static Future<?> replay(SqlConnection tx, Saved saved, @Nullable OffsetDateTime at) {
     return saved.state() == null
         ? Database.run(tx, "DELETE FROM origin_drain WHERE origin_id = $1", saved.originId())
@@ -282,11 +285,11 @@ public final class DrainRepository {
             at);
   }
 
-  /// The rows it opens are found open by whoever asks again.
+  /// Enqueues the next page of moves. Segments that have an open task are skipped.
   public Future<MovesOpened> open(OpenMoves request) {
     requireMax(request.max());
     if (!CAUSES.contains(request.cause())) {
-      throw SqlIds.invalid("a move's cause is one of " + CAUSES.stream().sorted().toList());
+      throw SqlIds.invalid("The move cause must be one of " + CAUSES.stream().sorted().toList());
     }
     var spots =
         new UnnestParameters(
@@ -296,7 +299,7 @@ public final class DrainRepository {
     var values = spots.values(from);
     return open(request, values)
         .compose(opened -> {
-          // Those that were passed over may have found a free domain since.
+          // Restart from the beginning, since skipped segments may now have a free failure domain.
           boolean again = opened == 0 && reached.remove(request.cause()) != null;
           return again ? open(request, values) : Future.succeededFuture(opened);
         })
@@ -307,8 +310,7 @@ public final class DrainRepository {
                     .map(left -> new MovesOpened(0, left.iterator().next().getLong(0))));
   }
 
-  /// Goes on behind the last segment that was opened, so that all that has left or waits to leave
-  /// is not passed again for each page.
+  /// Continues after the last enqueued segment to avoid rescanning earlier ones for each page.
   private Future<Long> open(OpenMoves request, @Nullable Object[] values) {
     var last = reached.get(request.cause());
     var after =
@@ -341,7 +343,7 @@ public final class DrainRepository {
     }
   }
 
-  /// Counts what left an origin, within the transaction that moved it.
+  /// Adds moved shards to the drain's counters, in the transaction that moved them.
   public static Future<?> noteMoved(SqlConnection tx, long taskId, UUID writeId, List<UUID> old) {
     return old.isEmpty()
         ? Future.succeededFuture()

@@ -8,8 +8,8 @@ import io.vertx.core.Future;
 import java.time.OffsetDateTime;
 import java.time.ZoneOffset;
 
-/// What operators said of the health of origins. It is no part of the journal: what was said before
-/// a catalog was rebuilt was said of another time.
+/// Stores operator overrides of origin health. They are temporary, so they are not journaled and do
+/// not survive a catalog rebuild.
 public final class HealthOverrideRepository {
   private final Database db;
 

@@ -21,8 +21,8 @@ import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
 import java.util.Map;
 
-/// Origins as they were defined at run time. Credentials stand in a table of their own, which no
-/// journal and no snapshot copies: where a catalog is rebuilt, they must be given again.
+/// Stores the origins defined at run time. Credentials are in a separate table that is never
+/// journaled, so they must be entered again after a catalog rebuild.
 public final class OriginDefinitionRepository {
   private static final String COLUMNS = "definition::text, version";
 
@@ -30,7 +30,7 @@ public final class OriginDefinitionRepository {
       "SELECT d.definition::text, d.version, s.wrapped FROM origin_definition d"
           + " LEFT JOIN origin_secret s USING (origin_id) ORDER BY origin_id";
 
-  /// Forgets everything of an origin but that it was there.
+  /// Deletes an origin's state but retains its row, so that the id is never reused.
   private static final String FORGET =
       "WITH a AS (DELETE FROM origin_definition WHERE origin_id = $1),"
           + " b AS (DELETE FROM origin_secret WHERE origin_id = $1),"
@@ -72,7 +72,7 @@ public final class OriginDefinitionRepository {
             .compose(rows -> {
               if (rows.size() > 0 && rows.iterator().next().getString(0).equals("removed")) {
                 throw SqlIds.conflict(
-                    "origin", "an origin " + id + " was removed; its id is never used again");
+                    "origin", "Origin " + id + " was removed and its id cannot be reused. Choose another id.");
               }
               return replace(tx, id, json, request.replaces());
             })
@@ -111,7 +111,7 @@ public final class OriginDefinitionRepository {
             replaces);
   }
 
-  /// Saved again after a lost answer, it is answered the same.
+  /// Returns the stored definition if this request is a retry; otherwise fails with CONFLICT.
   private static Future<DefinitionRow> savedBefore(SqlConnection tx, SaveDefinition request) {
     var id = request.definition().id();
     return Database.run(
@@ -128,8 +128,8 @@ public final class OriginDefinitionRepository {
             throw SqlIds.conflict(
                 "origin",
                 request.replaces() == 0
-                    ? "there is an origin " + id + " already"
-                    : "origin " + id + " was changed by somebody else meanwhile");
+                    ? "Origin " + id + " already exists"
+                    : "Origin " + id + " was modified concurrently. Reload it and try again.");
           }
           return new DefinitionRow(request.definition(), null, version(rows));
         });
@@ -159,11 +159,11 @@ public final class OriginDefinitionRepository {
         row.version());
   }
 
-  /// Asked again, it finds nothing more to do.
+  /// Removes an origin. Idempotent.
   public Future<OriginDropped> drop(DropOrigin request) {
     var id = request.originId();
     return db.tx(tx ->
-        // One after the other: two that leave must not rely on one another.
+        // Serialize removals, so that two origins cannot each rely on the other's copies.
         Database.run(tx, "SELECT FROM origin ORDER BY origin_id FOR UPDATE")
             .compose(_ -> requireNoTree(tx, request))
             .compose(_ -> Database.run(tx, DrainRepository.LEFT, (Object) new String[] {id}))
@@ -172,14 +172,14 @@ public final class OriginDefinitionRepository {
               if (segments > 0 && !request.force()) {
                 throw new KintsugiException(
                     FailureCode.CONFLICT,
-                    "%d segments still have a shard on origin %s".formatted(segments, id),
+                    "Cannot remove the origin: %d segments still have a shard on %s".formatted(segments, id),
                     Map.of(
                         "what",
                         "origin",
                         "segments",
                         Long.toString(segments),
                         "hint",
-                        "drain it first, or say force=true if what lies there is lost"));
+                        "Drain the origin first, or set force=true if its data is lost."));
               }
               var gone = new OriginOutageRepository.ListedOrigin(id);
               var tick = new ChangeSequencer();
@@ -196,13 +196,13 @@ public final class OriginDefinitionRepository {
           if (!names.isEmpty() && !request.force()) {
             throw new KintsugiException(
                 FailureCode.CONFLICT,
-                "federated buckets lie on origin %s: %s"
+                "Cannot remove origin %s: it is used by the federated buckets %s"
                     .formatted(request.originId(), String.join(", ", names)),
                 Map.of(
                     "what",
                     "origin",
                     "hint",
-                    "take it out of their sources first, or say force=true"));
+                    "Remove it from their sources first, or set force=true."));
           }
           return names;
         });

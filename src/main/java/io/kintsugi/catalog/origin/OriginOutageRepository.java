@@ -20,10 +20,11 @@ import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
 import java.util.List;
 
-/// Which origins are away. What was seen is no change, for it can be seen again; what an operator
-/// declared is one.
+/// Stores origin outages. Only an operator's lost mark is written to the change log, since observed
+/// outages can be detected again.
 public final class OriginOutageRepository {
-  /// A copy that can be counted on, of a location `l` and its origin `o`.
+  /// SQL condition: location `l` is durable, and its origin `o` is ready and has the same
+  /// incarnation.
   public static final String VALID =
       "(l.state = 'landed' AND o.state = 'ready' AND o.incarnation = l.origin_incarnation)";
 
@@ -43,9 +44,9 @@ public final class OriginOutageRepository {
       ON CONFLICT (origin_id) DO UPDATE SET declared = $3
       """;
 
-  /// Of each origin the first such shard ends the search. What was rebuilt before the place of its
-  /// copy went away, too, is missed there and not here: those who die one after the other are not
-  /// absent at once.
+  /// Finds origins that have the only copy of a shard. If all copies are on the given origins, only
+  /// the one that went down last counts, so that successive failures are not treated as
+  /// simultaneous.
   private static final String NEEDED =
       """
       SELECT u.id FROM unnest($1::text[]) AS u(id) LEFT JOIN origin_absence a ON a.origin_id = u.id
@@ -97,7 +98,7 @@ public final class OriginOutageRepository {
             .compose(gone -> noteFound(tx, gone)));
   }
 
-  /// With the absence goes what was declared of it, and that is a change.
+  /// Ending an outage also clears its lost mark, which must be journaled.
   private static Future<Absences> noteFound(SqlConnection tx, RowSet<Row> gone) {
     var tick = new ChangeSequencer();
     for (var row : gone) {
@@ -110,7 +111,7 @@ public final class OriginOutageRepository {
         .compose(now -> tick.isEmpty() ? Future.succeededFuture(now) : tick.take(tx).map(now));
   }
 
-  /// The body of a change that speaks of one origin.
+  /// The payload of change log entries that only identify an origin.
   public record ListedOrigin(String originId) {}
 
   public Future<Absences> declare(DeclareLost request) {

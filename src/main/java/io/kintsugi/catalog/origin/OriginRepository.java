@@ -24,15 +24,15 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// The origins, and the cluster they belong to.
+/// Stores the cluster id and the lifecycle state and incarnation of each origin.
 public final class OriginRepository {
   private static final Set<String> STATES = Set.of("new", "ready", "removed");
   private static final String COLUMNS = "origin_id, kind, path, state, incarnation, created";
 
-  /// Live segments that could be read until now, and no more without this origin: by all their
-  /// shards, or by those alone that are neither known to be damaged nor declared lost. What is
-  /// merely away counts, for it may come back. While no other is away and nothing waits to be
-  /// mended there is none, and nobody counts.
+  /// Counts live segments that are readable now but would not be without origin `$1`. Readability
+  /// is evaluated twice: with all shards, and without those that are damaged or marked lost.
+  /// Origins that are only down count as available. The scan is skipped if there is no other outage
+  /// and no open heal task.
   private static final String LOST_WITH =
       """
       WITH shard AS (
@@ -71,7 +71,7 @@ public final class OriginRepository {
     this.guard = guard;
   }
 
-  /// Gives the database its cluster id, if nobody has.
+  /// Generates the cluster id if the database has none.
   public Future<Void> found() {
     var hex = HexFormat.of();
     var id = hex.toHexDigits(env.random().nextLong()) + hex.toHexDigits(env.random().nextLong());
@@ -106,7 +106,7 @@ public final class OriginRepository {
 
   public Future<OriginRow> save(SaveOriginRow request) {
     if (!STATES.contains(request.state())) {
-      throw SqlIds.invalid("an origin's state is new, ready or removed");
+      throw SqlIds.invalid("The origin state must be new, ready or removed");
     }
     return db.tx(tx ->
         Database.run(
@@ -120,13 +120,13 @@ public final class OriginRepository {
                 case WRITE -> requireSpared(tx, now, request).compose(_ -> write(tx, request));
                 case REFUSE ->
                     throw SqlIds.conflict(
-                        "origin", "origin " + request.originId() + " has changed meanwhile");
+                        "origin", "Origin " + request.originId() + " was modified concurrently");
               };
             }));
   }
 
-  /// Under a new incarnation all is lost that lay there. Where others are away, or not rebuilt yet,
-  /// that may be the last that objects can be read from: then it is no new disk that is missing.
+  /// A new incarnation invalidates all shards on the origin. Rejects it if that would make objects
+  /// unreadable, since the original disk may merely be unmounted.
   private static Future<?> requireSpared(
       SqlConnection tx, @Nullable OriginRow now, SaveOriginRow request) {
     boolean replaced =
@@ -140,7 +140,7 @@ public final class OriginRepository {
               if (segments > 0) {
                 throw new KintsugiException(
                     FailureCode.CONFLICT,
-                    "origin %s cannot be replaced: %d segments would be lost for good"
+                    "Cannot replace origin %s: %d segments would be lost permanently"
                         .formatted(request.originId(), segments),
                     Map.of(
                         "what",
@@ -148,15 +148,13 @@ public final class OriginRepository {
                         "segments",
                         Long.toString(segments),
                         "hint",
-                        "mount the right disks; if this one is gone for ever, remove the origin with"
-                            + " force=true and add the new disk under another id"));
+                        "Check that the correct disks are mounted. If this disk is lost, remove the origin with force=true and add the new disk under another id."));
               }
               return null;
             })
         : Future.succeededFuture();
   }
 
-  /// What saving a row comes to.
   enum Step {
     DONE,
     WRITE,
@@ -201,7 +199,7 @@ public final class OriginRepository {
         });
   }
 
-  /// What was found on the disk that was there before says nothing of a new one.
+  /// The verification history of the old disk does not apply to its replacement.
   private static Future<?> release(SqlConnection tx, SaveOriginRow request) {
     return request.incarnation().equals(request.replaces())
         ? Future.succeededFuture()

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Origin state in the catalog: lifecycle, definitions, outages, drains and health overrides.
 @NullMarked
 package io.kintsugi.catalog.origin;
 

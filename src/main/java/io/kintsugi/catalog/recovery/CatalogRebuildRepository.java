@@ -27,8 +27,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 
-/// Filling a catalog from what the origins know. Each call is one transaction, and the seq of the
-/// clock says how far they came: whoever is interrupted begins again and goes on.
+/// Rebuilds the catalog from the journal and the shards on the origins. Each step is one
+/// transaction and the change sequence number records the progress, so an interrupted rebuild can
+/// resume.
 public final class CatalogRebuildRepository {
   public static final String SET_BUCKET_IDS =
       "SELECT setval(pg_get_serial_sequence('bucket', 'bucket_id'), greatest("
@@ -42,13 +43,13 @@ public final class CatalogRebuildRepository {
           + " scan, scan_issue, coverage, pack_coverage, origin_definition, origin_drain, tree, tree_deed, unreferenced, heal_task, heal_damage,"
           + " heal_request, heal_request_task RESTART IDENTITY CASCADE";
 
-  /// A brake outlasts every catalog until it is let go. Verdicts are counted anew in each: those of
-  /// this one must be able to count.
+  /// Safe mode survives a rebuild, but sample numbers restart. Lowers the stored sample number so
+  /// that new samples count as later.
   public static final String SET_BRAKES =
       "UPDATE origin_brake b SET verdict = least(b.verdict, (SELECT coalesce(max(number), 0)"
           + " FROM origin_verdict v WHERE v.origin_id = b.origin_id))";
 
-  /// Whoever wrote before is gone: nothing of theirs will ever be committed.
+  /// Closes the sessions that wrote before the rebuild, so that they cannot commit anything more.
   private static final String CLOSE_SESSIONS =
       """
       INSERT INTO write_session (session_id, holder, lease_until, closed)
@@ -77,7 +78,7 @@ public final class CatalogRebuildRepository {
         FROM task t JOIN location l USING (write_id) WHERE l.state = 'missed'
       """;
 
-  /// Behind a gap that was accepted the journal begins anew, with a snapshot.
+  /// After an accepted gap, the journal restarts with a snapshot.
   private static final String FORGET_BEFORE_GAP =
       """
       DELETE FROM change WHERE seq < (
@@ -95,7 +96,7 @@ public final class CatalogRebuildRepository {
                                OR right(u.hex, 16) < lpad(to_hex(w.low_water), 16, '0') COLLATE "C"))
       """;
 
-  /// Every record takes whole places of 64 bytes, and nothing lies between records.
+  /// Pack records are contiguous and padded to multiples of 64 bytes.
   private static final String FILLED =
       "SELECT container, sum((length + 63) / 64 * 64)::bigint FROM location"
           + " WHERE origin_id = $1 AND container = ANY($2::text[]) GROUP BY container";
@@ -146,7 +147,7 @@ public final class CatalogRebuildRepository {
     for (var change : changes) {
       if (change.seq() <= before || (change.seq() > before + 1 && !accept)) {
         throw SqlIds.conflict(
-            "gap", "after change " + before + " comes " + change.seq() + ": some are missing");
+            "gap", "Cannot replay the journal: change " + before + " is followed by " + change.seq() + ", so changes are missing");
       }
       before = change.seq();
     }

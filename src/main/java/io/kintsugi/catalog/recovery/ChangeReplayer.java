@@ -51,11 +51,11 @@ import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Does again, in their order, what the changes tell of, within one transaction: afterwards every
-/// row is as the change itself left it, its times included.
+/// Replays journaled changes in order within one transaction, reproducing the original rows
+/// including their timestamps.
 public final class ChangeReplayer {
-  /// Whatever belongs to the versions or parts `died(id, at)` is dead from then on; found as in
-  /// [MultipartCompleter#ADOPT].
+  /// Marks dead the segments of the versions or parts in the preceding CTE. The lookup is split as
+  /// in [MultipartCompleter#REASSIGN_SEGMENTS].
   public static final String BURY =
       " UPDATE segment s SET live = false, died = f.at FROM ("
           + "SELECT o.write_id, died.at FROM died"
@@ -64,7 +64,8 @@ public final class ChangeReplayer {
           + " JOIN segment o ON o.owner_id = died.id AND o.owner_id <> o.write_id"
           + ") f WHERE s.write_id = f.write_id AND s.live";
 
-  /// With a disk that was replaced goes what was found on it; a later brake is that of the new one.
+  /// Clears the verification history of a replaced disk. Safe mode entered after the change belongs
+  /// to the new disk and is retained.
   private static final String RELEASE =
       "WITH replaced AS (SELECT FROM origin WHERE origin_id = $1 AND incarnation <> $2),"
           + " v AS (DELETE FROM origin_verdict WHERE origin_id = $1"
@@ -78,7 +79,7 @@ public final class ChangeReplayer {
     this.tx = tx;
   }
 
-  /// Changes in ascending order, all behind the clock.
+  /// Applies changes, which must be ascending and newer than the catalog's last change.
   Future<Void> apply(List<Change> changes) {
     Future<Void> done = Future.succeededFuture();
     boolean written = false;
@@ -95,7 +96,7 @@ public final class ChangeReplayer {
     return done.compose(_ -> note(changes, bytes)).mapEmpty();
   }
 
-  /// Commits of distinct keys go together, all else alone.
+  /// Groups consecutive commits of distinct keys. Every other change forms its own batch.
   private static List<List<Change>> runs(List<Change> changes) {
     var runs = new ArrayList<List<Change>>();
     Set<String> keys = new HashSet<>();
@@ -197,12 +198,7 @@ public final class ChangeReplayer {
           Future.failedFuture(
               SqlIds.conflict(
                   "change",
-                  "change "
-                      + change.seq()
-                      + " is a "
-                      + change.kind()
-                      + ", which this program does"
-                      + " not know: use a newer one"));
+                  "Cannot replay change " + change.seq() + ": unknown kind " + change.kind() + ". Use a newer version of Kintsugi."));
     };
   }
 
@@ -263,7 +259,7 @@ public final class ChangeReplayer {
         .apply(tx);
   }
 
-  /// If it was the current one of its key, the latest that is left becomes that.
+  /// If the version was current, promotes the newest remaining version of its key.
   private Future<?> objectDeleted(Change change, FindObject object) {
     var versionId = SqlIds.uuid(String.valueOf(object.versionId()));
     return run(

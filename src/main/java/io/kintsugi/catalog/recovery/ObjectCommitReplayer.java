@@ -11,7 +11,7 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.List;
 
-/// Commits of objects under distinct keys, done again together.
+/// Replays a batch of journaled object commits with distinct keys.
 final class ObjectCommitReplayer {
   private final SqlConnection tx;
   private final VersionReplayer versions = new VersionReplayer();

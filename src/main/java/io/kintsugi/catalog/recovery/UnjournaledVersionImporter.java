@@ -20,12 +20,11 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// A version that lies whole on the origins and that no change tells of becomes one more change, as
-/// if it had been committed the moment it was begun: so the next of its key may follow it.
+/// Imports a version that is complete on the origins but missing from the journal. The commit is
+/// dated at the start of the write, so that later versions of the key can still be imported.
 final class UnjournaledVersionImporter {
-  /// Whether anything is known of the key `$2` in bucket `$1`, or of the bucket itself, that is
-  /// later than `$3`. When a segment took the place of another nobody changed the key: neither is
-  /// the one then committed, nor has the other died.
+  /// Checks whether bucket `$1` was created or key `$2` was changed after `$3`. Restriping a
+  /// segment does not count as a change.
   private static final String LATER =
       """
       SELECT 1 FROM bucket WHERE bucket_id = $1 AND created > $3
@@ -75,7 +74,7 @@ final class UnjournaledVersionImporter {
     return Database.run(tx, LATER, bucket.id(), version.key(), ChangeReplayer.time(version.began()))
         .compose(later ->
             later.size() > 0
-                ? Future.succeededFuture(new Adopted("its key has changed later"))
+                ? Future.succeededFuture(new Adopted("its key was modified later"))
                 : enter(bucket, clock));
   }
 

@@ -23,7 +23,7 @@ import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// What happened to a multipart upload, done again.
+/// Replays the journaled part commits, completion or abort of a multipart upload.
 final class UploadReplayer {
   private static final String PARTS =
       "SELECT number, part_id, size_bytes, etag, segments FROM part WHERE upload_id = $1";
@@ -33,7 +33,7 @@ final class UploadReplayer {
           + " died AS (SELECT part_id AS id, $3::timestamptz AS at FROM gone)"
           + ChangeReplayer.BURY;
 
-  /// All parts but those that the object is made of.
+  /// Deletes all part rows, and marks dead the segments of parts that are not in `$2`.
   private static final String LEFT_OVER =
       "WITH gone AS (DELETE FROM part WHERE upload_id = $1 RETURNING part_id),"
           + " died AS (SELECT part_id AS id, $3::timestamptz AS at FROM gone"
@@ -104,7 +104,7 @@ final class UploadReplayer {
       var found = kept.get(SqlIds.uuid(part.partId()));
       if (found == null) {
         throw SqlIds.conflict(
-            "change", "change " + change.seq() + " completes an upload whose part is not there");
+            "change", "Cannot replay change " + change.seq() + ": a part of the completed upload is missing");
       }
       parts.add(found);
     }

@@ -12,9 +12,11 @@ import java.util.List;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Versions and delete markers of distinct keys that become the current ones, done again together.
+/// Inserts a batch of journaled versions and delete markers with distinct keys, and makes them
+/// current.
 final class VersionReplayer {
-  /// What was current lives on, unless it died.
+  /// Deletes the overwritten versions and marks the other previously current versions as
+  /// noncurrent.
   private static final String SUCCEEDED =
       """
       WITH head AS (
@@ -62,10 +64,8 @@ final class VersionReplayer {
         marker = excluded.marker, null_version = excluded.null_version
       """;
 
-  /// One that comes.
-  ///
-  /// @param nullVersion null in changes from before versions: true
-  /// @param died null in changes from before versions: the current one
+  /// A version to insert. The nullable fields are absent in changes that predate versioning; such a
+  /// version is a null version that overwrites the current one.
   record Newcomer(
       String bucket,
       String key,

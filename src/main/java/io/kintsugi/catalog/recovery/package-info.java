@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Rebuilds the catalog by replaying the journal and importing unjournaled versions.
 @NullMarked
 package io.kintsugi.catalog.recovery;
 

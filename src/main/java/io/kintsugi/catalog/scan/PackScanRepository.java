@@ -25,13 +25,14 @@ import java.util.HexFormat;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What a scanner compares with packs: which there are, and what is expected in them.
+/// Lists packs and their expected contents for the scanner, and records when they were verified.
 public final class PackScanRepository {
   private static final int PAGE_MAX = 10_000;
   private static final int SUMS_MAX = 64;
   private static final HexFormat HEX = HexFormat.of();
 
-  /// From pack to pack by the index, not over every shard. `$3` null: of all origins.
+  /// Skip-scans the index from pack to pack instead of reading every shard. A null `$3` selects all
+  /// origins.
   private static final String NAMES =
       """
       WITH RECURSIVE walk AS (
@@ -58,9 +59,9 @@ public final class PackScanRepository {
           + " max(l.origin_incarnation) AS other, max(l.at_offset + l.length) AS end_bytes,"
           + " count(*) AS records";
 
-  /// Only of the first shards it is asked whether their segments live, and whose they are: a pack
-  /// that is long enough for what died in it is long enough. A part is no object before its upload
-  /// is completed. Each step is taken once, whatever the planner thinks of tables it does not know.
+  /// Joins only first shards to their segments; the expected length may include dead shards because
+  /// packs never shrink. Parts of incomplete uploads do not count as objects. MATERIALIZED ensures
+  /// a single evaluation even without table statistics.
   private static final String SUMS =
       "WITH expected AS MATERIALIZED ("
           + EXPECTED
@@ -111,7 +112,7 @@ public final class PackScanRepository {
   private static final String SYSTEM =
       "(starts_with(b.name, '.') AND b.name <> '" + Scope.BLOCKS + "')";
 
-  /// A bucket of the system's in which nothing lies keeps nothing out of scope.
+  /// Excluding system buckets has no effect if they are all empty.
   private static final String ALL_IN_SCOPE =
       "SELECT NOT EXISTS (SELECT FROM bucket b WHERE "
           + SYSTEM
@@ -225,7 +226,7 @@ public final class PackScanRepository {
     return new RecordRows(records, null, whole);
   }
 
-  /// Whether nothing at all is out of scope: then nobody needs to be asked whose a shard is.
+  /// If the scope excludes nothing, queries can omit the join to buckets.
   private Future<Boolean> isAll(Scope scope) {
     if (!scope.buckets().isEmpty()) {
       return Future.succeededFuture(false);
@@ -235,7 +236,7 @@ public final class PackScanRepository {
         : db.query(ALL_IN_SCOPE).map(rows -> rows.iterator().next().getBoolean(0));
   }
 
-  /// @param first number of the first of its two values
+  /// @param firstParameter the number of the first of the condition's two SQL parameters
   private static String inScope(int first) {
     return " AND (cardinality($%1$d::text[]) = 0 OR b.name = ANY($%1$d))".formatted(first)
         + " AND ($%d OR NOT ".formatted(first + 1)

@@ -26,14 +26,14 @@ import java.util.LinkedHashMap;
 import java.util.Set;
 import java.util.UUID;
 
-/// What a scanner compares with the origins: the leaves, and the live segments of one that have a
-/// file there, or should.
+/// Lists partitions and the shard files expected in them for the scanner, and records when they
+/// were verified.
 public final class PartitionScanRepository {
   private static final int PAGE_MAX = 10_000;
   private static final Set<String> DEPTHS = Set.of("quick", "normal", "deep");
   private static final UUID BEFORE_ALL = new UUID(0, 0);
 
-  /// From leaf to leaf by the index, not over every segment.
+  /// Skip-scans the index from partition to partition instead of reading every segment.
   private static final String LEAVES =
       """
       WITH RECURSIVE walk AS (
@@ -46,12 +46,12 @@ public final class PartitionScanRepository {
       SELECT leaf FROM walk WHERE leaf IS NOT NULL ORDER BY leaf
       """;
 
-  /// So many rows are counted; of more it is known how many there were lately. Nobody waits for a
-  /// count of everything, least of all a scan that is to begin.
+  /// Larger totals are estimated from planner statistics, so that a scan starts without a full
+  /// count.
   private static final long COUNTED_MAX = 200_000;
 
-  /// What was counted of objects, past versions and segments, how many rows there were lately, and
-  /// the bytes of the segments that were counted.
+  /// Returns a capped count and an estimate each for objects, noncurrent versions and segments,
+  /// then the bytes of the counted segments.
   public static final String TOTALS =
       """
       SELECT o.n, greatest(o.n, (SELECT reltuples FROM pg_class WHERE oid = 'object'::regclass)),
@@ -66,7 +66,8 @@ public final class PartitionScanRepository {
                 FROM (SELECT shard_bytes, k, m FROM segment WHERE live LIMIT $1) x) s
       """;
 
-  /// A segment is as old as the transaction that brings it, and is seen once that is over.
+  /// A segment's timestamp is the start of its transaction, so the horizon precedes the oldest
+  /// running transaction.
   private static final String HORIZON =
       "SELECT least(now(), min(xact_start)) - interval '1 us' FROM pg_stat_activity"
           + " WHERE datname = current_database() AND backend_type = 'client backend'";
@@ -181,13 +182,13 @@ public final class PartitionScanRepository {
 
   static void requireDepth(String depth) {
     if (!DEPTHS.contains(depth)) {
-      throw SqlIds.invalid("a depth is quick, normal or deep");
+      throw SqlIds.invalid("The scan depth must be quick, normal or deep");
     }
   }
 
   public static int leaf(String name) {
     if (!StoragePaths.isLeaf(name)) {
-      throw SqlIds.invalid("a leaf is three hex digits");
+      throw SqlIds.invalid("Invalid partition '" + name + "': expected three hex digits");
     }
     return Integer.parseInt(name, 16);
   }

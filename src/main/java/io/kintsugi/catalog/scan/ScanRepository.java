@@ -25,7 +25,7 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// Scans as they are kept: what was asked, how far it is, what was found.
+/// Stores scans: their definition, checkpoint and issues.
 public final class ScanRepository {
   private static final Set<String> ENDED = Set.of("Completed", "Cancelled", "Failed");
   private static final Set<String> OPEN = Set.of("Started", "Scanning", "Paused");
@@ -34,7 +34,7 @@ public final class ScanRepository {
   private static final String COLUMNS =
       "scan_id, definition, priority, status, state, created, ended, version";
 
-  /// What is new is counted by severity.
+  /// Inserts issues and adds the new ones to the scan's counts by severity.
   private static final String INSERT_ISSUES =
       """
       WITH added AS (
@@ -58,7 +58,7 @@ public final class ScanRepository {
     this.db = db;
   }
 
-  /// Not repeated when its outcome is unknown: it would be a second scan.
+  /// Not retried if the outcome is unknown, since that could create a duplicate.
   public Future<ScanRow> create(CreateScan request) {
     SqlIds.requireText("definition", request.definitionJson());
     return db.once(tx ->
@@ -70,10 +70,10 @@ public final class ScanRepository {
             .map(rows -> scan(rows.iterator().next())));
   }
 
-  /// Saved again with the same words after a lost answer, it is answered the same.
+  /// Saves a checkpoint. A retry with the same content returns the same result.
   public Future<ScanRow> save(SaveScan request) {
     if (!ENDED.contains(request.status()) && !OPEN.contains(request.status())) {
-      throw SqlIds.invalid("unknown status " + request.status());
+      throw SqlIds.invalid("Unknown scan status " + request.status());
     }
     SqlIds.requireText("state", request.stateJson());
     long id = number(request.scanId());
@@ -105,7 +105,7 @@ public final class ScanRepository {
                   && request.stateJson().equals(now.stateJson());
           if (!same) {
             throw SqlIds.conflict(
-                "scan", request.scanId() + " does not have version " + request.version());
+                "scan", "Cannot save " + request.scanId() + ": expected version " + request.version() + ", but it was modified concurrently");
           }
           return now;
         });
@@ -247,6 +247,6 @@ public final class ScanRepository {
   }
 
   private static KintsugiException none(String scanId) {
-    return SqlIds.notFound("scan", "no scan " + scanId);
+    return SqlIds.notFound("scan", "Scan " + scanId + " does not exist");
   }
 }

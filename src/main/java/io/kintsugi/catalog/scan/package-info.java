@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Stored scans, scan coverage and the queries that list the shards a scan should find.
 @NullMarked
 package io.kintsugi.catalog.scan;
 

@@ -15,29 +15,29 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/// Buckets and how their objects are kept.
+/// `kintsugi buckets`: lists, creates and configures buckets.
 @Command(
     name = "buckets",
     mixinStandardHelpOptions = true,
-    description = "Buckets and how their objects are kept.")
+    description = "Lists, creates and configures buckets.")
 public final class BucketsCommand implements Callable<Integer> {
   @Spec private @Nullable CommandSpec spec;
 
-  @Parameters(arity = "0..1", paramLabel = "BUCKET", description = "Only this one.")
+  @Parameters(arity = "0..1", paramLabel = "BUCKET", description = "The bucket to show or change.")
   private @Nullable String name;
 
-  @Option(names = "--layout", paramLabel = "K+M", description = "Of objects written from now on.")
+  @Option(names = "--layout", paramLabel = "K+M", description = "Data and parity shards for new objects.")
   private @Nullable String layout;
 
   @Option(names = "--class", description = "critical, important or standard.")
   private @Nullable String bucketClass;
 
-  @Option(names = "--strategy", description = "How origins are chosen, such as RoundRobin.")
+  @Option(names = "--strategy", description = "Placement strategy, such as RoundRobin.")
   private @Nullable String strategy;
 
   @Option(
       names = "--versioning",
-      description = "Enabled keeps overwritten and deleted objects; or Suspended.")
+      description = "Enabled (keeps overwritten and deleted objects) or Suspended.")
   private @Nullable String versioning;
 
   @Override
@@ -45,7 +45,7 @@ public final class BucketsCommand implements Callable<Integer> {
     var root = KintsugiCli.of(Objects.requireNonNull(spec));
     var changes = changes();
     if (name == null && !changes.isEmpty()) {
-      throw new CliException("USAGE", "name the bucket to change");
+      throw new CliException("USAGE", "specify the bucket to change");
     }
     var path = "/api/v1/buckets" + (name == null ? "" : "/" + AdminApiClient.escape(name));
     var data = changes.isEmpty() ? root.api().get(path) : root.api().put(path, changes, null);
@@ -72,7 +72,7 @@ public final class BucketsCommand implements Callable<Integer> {
     if (layout != null) {
       var parts = layout.split("\\+", -1);
       if (parts.length != 2 || !parts[0].matches("\\d{1,2}") || !parts[1].matches("\\d{1,2}")) {
-        throw new CliException("USAGE", "a layout looks like 6+2, not '" + layout + "'");
+        throw new CliException("USAGE", "invalid layout '" + layout + "'; expected K+M, such as 6+2");
       }
       body.putObject("layout")
           .put("k", Integer.parseInt(parts[0]))
@@ -90,7 +90,7 @@ public final class BucketsCommand implements Callable<Integer> {
     return body;
   }
 
-  /// `6+2`, whichever way the node writes it.
+  /// Formats a layout as `k+m`.
   public static String layout(JsonNode layout) {
     return layout.isObject()
         ? layout.path("k").asText() + "+" + layout.path("m").asText()

@@ -12,11 +12,11 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
-/// How safe each bucket is.
+/// `kintsugi durability`: shows how many more shard losses each bucket can tolerate.
 @Command(
     name = "standing",
     mixinStandardHelpOptions = true,
-    description = "How many further losses each bucket survives now.")
+    description = "Shows how many more shard losses each bucket tolerates.")
 public final class DurabilityCommand implements Callable<Integer> {
   @Spec private @Nullable CommandSpec spec;
 
@@ -37,7 +37,7 @@ public final class DurabilityCommand implements Callable<Integer> {
           BucketsCommand.layout(bucket.path("layout")),
           bucket.path("objects").asText(),
           UnitFormat.bytes(bucket.path("bytes").asLong()),
-          survives < 0 ? "something is LOST" : survives + " further losses",
+          survives < 0 ? "DATA LOST" : survives + " further losses",
           bucket.hasNonNull("oldest_verified") ? bucket.path("oldest_verified").asText() : "never");
     }
     table.print(out, indent);

@@ -13,11 +13,11 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/// Giving back the space of what nobody needs any more.
+/// `kintsugi gc`: inspects and triggers garbage collection.
 @Command(
     name = "collect",
     mixinStandardHelpOptions = true,
-    description = "Gives back the space of what was deleted or left over.")
+    description = "Shows and runs garbage collection.")
 public final class GcCommand implements Callable<Integer> {
   @Spec private @Nullable CommandSpec spec;
 
@@ -30,7 +30,7 @@ public final class GcCommand implements Callable<Integer> {
     return status();
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Shows what waits (the default).")
+  @Command(mixinStandardHelpOptions = true, description = "Shows pending garbage (the default).")
   int status() {
     var root = root();
     return show(root, root.api().get("/api/v1/collection"));
@@ -38,13 +38,13 @@ public final class GcCommand implements Callable<Integer> {
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Begins a pass now, and looks at the packs too.")
+      description = "Starts a pass now, including pack compaction.")
   int run(
       @Option(
               names = "--believe",
               paramLabel = "ORIGIN",
               description =
-                  "Its orphans are orphans, however many they are. Nothing else is waived.")
+                  "Lifts the safety limit on the number of orphans for this origin. All other checks still apply.")
           @Nullable String believe) {
     var root = root();
     var body = AdminApiClient.object();
@@ -60,8 +60,8 @@ public final class GcCommand implements Callable<Integer> {
         () -> {
           root.out()
               .printf(
-                  "%s, last pass %s, %d dead segments wait for the grace of %d s%n",
-                  data.path("running").asBoolean() ? "at work" : "idle",
+                  "%s, last pass %s, %d dead segments, grace period %d s%n",
+                  data.path("running").asBoolean() ? "running" : "idle",
                   data.hasNonNull("last_pass") ? data.path("last_pass").asText() : "never",
                   data.path("dead_segments").asLong(),
                   data.path("grace_ms").asLong() / 1000);
@@ -94,7 +94,7 @@ public final class GcCommand implements Callable<Integer> {
 
   private static String state(JsonNode origin) {
     return origin.hasNonNull("compacting")
-        ? "rewriting " + origin.path("compacting").asText()
+        ? "compacting " + origin.path("compacting").asText()
         : origin.path("state").asText();
   }
 

@@ -13,12 +13,12 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/// Heals: asked for, seen and called off.
+/// `kintsugi heal`: submits, inspects and cancels heal requests.
 @Command(
     name = "heal",
     mixinStandardHelpOptions = true,
     synopsisSubcommandLabel = "COMMAND",
-    description = "Asks for heals and shows them.")
+    description = "Submits, shows and cancels heal requests.")
 public final class HealCommand {
   @Spec private @Nullable CommandSpec spec;
 
@@ -38,7 +38,7 @@ public final class HealCommand {
     };
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Has one object checked and mended.")
+  @Command(mixinStandardHelpOptions = true, description = "Verifies and heals one object.")
   int request(
       @Parameters(paramLabel = "BUCKET") String bucket,
       @Parameters(paramLabel = "OBJECT") String object,
@@ -49,7 +49,7 @@ public final class HealCommand {
       @Option(names = "--mode", description = "OnDemand (default), Background or Emergency.")
           @Nullable String mode,
       @Option(names = "--max-retries", description = "0 to 100.") @Nullable Integer retries,
-      @Option(names = "--watch", description = "Stays until it has ended.") boolean watch) {
+      @Option(names = "--watch", description = "Waits until the heal ends.") boolean watch) {
     var body = AdminApiClient.object().put("bucket", bucket).put("object", object);
     if (version != null) {
       body.put("version_id", version);
@@ -84,12 +84,12 @@ public final class HealCommand {
   @Command(mixinStandardHelpOptions = true, description = "Shows a request and its result.")
   int status(
       @Parameters(paramLabel = "HEAL") String id,
-      @Option(names = "--watch", description = "Stays until it has ended.") boolean watch) {
+      @Option(names = "--watch", description = "Waits until the heal ends.") boolean watch) {
     return heal().status(id, watch);
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Lists requests, newest first.")
-  int list(@Option(names = "--status", description = "Only these.") @Nullable String status) {
+  int list(@Option(names = "--status", description = "Filters by status.") @Nullable String status) {
     var root = root();
     var data =
         root.api()
@@ -110,7 +110,7 @@ public final class HealCommand {
         });
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Calls a request off.")
+  @Command(mixinStandardHelpOptions = true, description = "Cancels a request.")
   int cancel(@Parameters(paramLabel = "HEAL") String id) {
     return heal().steer(id, "cancel");
   }
@@ -122,12 +122,12 @@ public final class HealCommand {
       return;
     }
     out.printf(
-        "  %d of %d shards repaired by %s in %s%n",
+        "  %d of %d shards repaired (%s) in %s%n",
         result.path("shards_repaired").asInt(),
         result.path("total_shards").asInt(),
         result.hasNonNull("strategy_used")
             ? result.path("strategy_used").asText()
-            : "nothing, nothing was wrong",
+            : "no damage found",
         result.path("duration").asText("-"));
     for (var check : result.path("validation_results")) {
       out.printf(

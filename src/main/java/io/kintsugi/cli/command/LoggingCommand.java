@@ -12,18 +12,18 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/// How much each feature says.
+/// `kintsugi logging`: shows and changes log levels at runtime.
 @Command(
     name = "logging",
     mixinStandardHelpOptions = true,
-    description = "Shows and sets how much each feature says.")
+    description = "Shows and sets the log level of each feature.")
 public final class LoggingCommand implements Callable<Integer> {
   @Spec private @Nullable CommandSpec spec;
 
   @Option(
       names = "--set",
       paramLabel = "FEATURE=LEVEL",
-      description = "Level trace, debug, info, warn, error or off, at once.")
+      description = "Sets a level: trace, debug, info, warn, error or off.")
   private @Nullable Map<String, String> changes;
 
   @Override

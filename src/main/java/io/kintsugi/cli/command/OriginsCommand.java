@@ -20,11 +20,11 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/// The places where shards lie.
+/// `kintsugi origins`: inspects and manages storage origins.
 @Command(
     name = "origins",
     mixinStandardHelpOptions = true,
-    description = "The places where shards lie.")
+    description = "Shows and manages storage origins.")
 public final class OriginsCommand implements Callable<Integer> {
   private static final String PATH = "/api/v1/origins";
 
@@ -39,34 +39,34 @@ public final class OriginsCommand implements Callable<Integer> {
     return list();
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Lists them (the default).")
+  @Command(mixinStandardHelpOptions = true, description = "Lists origins (the default).")
   int list() {
     var root = root();
     var data = root.api().get("/api/v1/origins");
     return root.answer(data, () -> table(data.path("origins")).print(root.out(), ""));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Looks at one now.")
+  @Command(mixinStandardHelpOptions = true, description = "Probes an origin now.")
   int check(@Parameters(paramLabel = "ORIGIN") String id) {
     return ask(id, "check");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "All figures of the health of one.")
+  @Command(mixinStandardHelpOptions = true, description = "Shows an origin's health details.")
   int health(@Parameters(paramLabel = "ORIGIN") String id) {
     return fields(root().api().get(PATH + "/" + AdminApiClient.escape(id) + "/health"));
   }
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Says how one is, against what is measured: 'force ID unhealthy --for 30m'.")
+      description = "Overrides an origin's measured health: 'force ID unhealthy --for 30m'.")
   int force(
       @Parameters(index = "0", paramLabel = "ORIGIN") String id,
       @Parameters(
               index = "1",
               paramLabel = "STATE",
-              description = "healthy, unhealthy, or measured, which takes it back")
+              description = "healthy, unhealthy, or measured to clear the override")
           String state,
-      @Option(names = "--for", description = "How long, such as 30m.") @Nullable String time) {
+      @Option(names = "--for", description = "Duration, such as 30m.") @Nullable String time) {
     var body = AdminApiClient.object().put("state", state);
     if (time != null) {
       body.put("for", time);
@@ -76,19 +76,19 @@ public final class OriginsCommand implements Callable<Integer> {
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Makes a blank one usable; what lay on it is rebuilt.")
+      description = "Initializes a blank replacement disk and rebuilds its shards.")
   int replace(@Parameters(paramLabel = "ORIGIN") String id) {
     return ask(id, "replace");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Releases the brake of one.")
+  @Command(mixinStandardHelpOptions = true, description = "Takes an origin out of safe mode.")
   int release(@Parameters(paramLabel = "ORIGIN") String id) {
     return ask(id, "release");
   }
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Those that are away, and what holds up their rebuild elsewhere.")
+      description = "Lists origins that are down and anything blocking their rebuild.")
   int away() {
     var root = root();
     return absences(root, root.api().get("/api/v1/absences"));
@@ -97,19 +97,19 @@ public final class OriginsCommand implements Callable<Integer> {
   @Command(
       mixinStandardHelpOptions = true,
       description =
-          "Counts one that is away as lost: its shards are rebuilt elsewhere without waiting.")
+          "Marks an unreachable origin as lost and rebuilds its shards elsewhere immediately.")
   int lost(@Parameters(paramLabel = "ORIGIN") String id) {
     return declare(id, "lost");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Takes 'lost' back.")
+  @Command(mixinStandardHelpOptions = true, description = "Reverts 'mark-lost'.")
   int found(@Parameters(paramLabel = "ORIGIN") String id) {
     return declare(id, "found");
   }
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Takes one in, once it was tried: 'add ID KIND path=/mnt/disk priority=10'.")
+      description = "Tests and adds an origin: 'add ID KIND path=/mnt/disk priority=10'.")
   int add(
       @Parameters(index = "0", paramLabel = "ORIGIN") String id,
       @Parameters(index = "1", paramLabel = "KIND", description = "local, nfs, smb, sftp or s3")
@@ -118,7 +118,7 @@ public final class OriginsCommand implements Callable<Integer> {
       @Option(
               names = "--credential-file",
               paramLabel = "NAME=FILE",
-              description = "A credential, such as password; read from a file, kept wrapped.")
+              description = "Reads a credential, such as password, from a file. It is stored encrypted.")
           @Nullable Map<String, Path> credentials) {
     var body = body(fields, credentials);
     body.put("id", id).put("origin_type", kind);
@@ -127,7 +127,7 @@ public final class OriginsCommand implements Callable<Integer> {
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Changes one: 'set ID priority=10 write_enabled=false capacity=1000000000'.")
+      description = "Updates an origin: 'set ID priority=10 write_enabled=false capacity=1000000000'.")
   int set(
       @Parameters(index = "0", paramLabel = "ORIGIN") String id,
       @Parameters(index = "1..*", paramLabel = "FIELD=VALUE") @Nullable Map<String, String> fields,
@@ -139,12 +139,12 @@ public final class OriginsCommand implements Callable<Integer> {
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Moves everything on one elsewhere, and writes nothing there any more.")
+      description = "Stops writes to an origin and moves its data to other origins.")
   int drain(
       @Parameters(paramLabel = "ORIGIN") String id,
       @Option(names = "--action", description = "start (default), pause, resume, cancel or show.")
           @Nullable String action,
-      @Option(names = "--watch", description = "Stays until it is empty.") boolean watch) {
+      @Option(names = "--watch", description = "Waits until the drain ends.") boolean watch) {
     var path = PATH + "/" + AdminApiClient.escape(id) + "/drain";
     var root = root();
     var data =
@@ -163,10 +163,10 @@ public final class OriginsCommand implements Callable<Integer> {
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Evens out all origins, or brings one to its share.")
+      description = "Rebalances data across all origins, or for one origin.")
   int rebalance(
       @Parameters(paramLabel = "ORIGIN", arity = "0..1") @Nullable String id,
-      @Option(names = "--cancel", description = "Ends it.") boolean cancel) {
+      @Option(names = "--cancel", description = "Cancels the rebalance.") boolean cancel) {
     var path =
         id == null
             ? "/api/v1/pool/rebalance"
@@ -177,16 +177,16 @@ public final class OriginsCommand implements Callable<Integer> {
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Lets go of one that is drained; its id is never used again.")
+      description = "Removes a drained origin. Its id cannot be reused.")
   int remove(
       @Parameters(paramLabel = "ORIGIN") String id,
-      @Option(names = "--force", description = "Also what still lies there is given up as lost.")
+      @Option(names = "--force", description = "Removes it even if it stores shards, which are then lost.")
           boolean force) {
     var path = PATH + "/" + AdminApiClient.escape(id) + (force ? "?force=true" : "");
     return fields(root().api().delete(path));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "What one, or all of them, have done.")
+  @Command(mixinStandardHelpOptions = true, description = "Shows statistics for an origin or the whole pool.")
   int stats(@Parameters(paramLabel = "ORIGIN", arity = "0..1") @Nullable String id) {
     return fields(
         root()
@@ -202,7 +202,7 @@ public final class OriginsCommand implements Callable<Integer> {
     var given = fields == null ? Map.<String, String>of() : fields;
     if (given.keySet().stream().anyMatch(name -> name.startsWith("credentials"))) {
       throw new CliException(
-          "USAGE", "everybody sees the words of a command: give credentials by --credential-file");
+          "USAGE", "command-line arguments are visible to other users; pass credentials with --credential-file");
     }
     var body = PolicyCommand.body(given);
     if (credentials != null) {
@@ -272,7 +272,7 @@ public final class OriginsCommand implements Callable<Integer> {
           origin.path("kind").asText("-"),
           origin.path("health").asText("-"),
           origin.path("marker").asText("-"),
-          // Shards are never written there; whether files are is a matter of trees.
+          // For a file origin, writability is configured per tree.
           files ? "-" : origin.path("writable").asText("-"),
           UnitFormat.bytes(origin.path("free_bytes").asLong()),
           origin.hasNonNull("reason") ? origin.path("reason").asText() : "-");

@@ -14,7 +14,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/// Policies: shown and changed.
+/// `kintsugi policy`: shows and changes the scan and heal policies.
 @Command(
     name = "policy",
     mixinStandardHelpOptions = true,
@@ -23,7 +23,7 @@ import picocli.CommandLine.Spec;
 public final class PolicyCommand {
   @Spec private @Nullable CommandSpec spec;
 
-  @Command(mixinStandardHelpOptions = true, description = "The scan policy.")
+  @Command(mixinStandardHelpOptions = true, description = "Shows or changes the scan policy.")
   int scan(
       @Option(
               names = "--set",
@@ -33,7 +33,7 @@ public final class PolicyCommand {
     return policy("scan", changes);
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "The heal policy.")
+  @Command(mixinStandardHelpOptions = true, description = "Shows or changes the heal policy.")
   int heal(
       @Option(
               names = "--set",
@@ -61,7 +61,8 @@ public final class PolicyCommand {
         });
   }
 
-  /// Values are JSON where they read as JSON, else text; a dot in a field leads into an object.
+  /// Builds a request body from `FIELD=VALUE` pairs. Values that look like JSON are parsed, and a
+  /// dotted name sets a nested field.
   public static ObjectNode body(Map<String, String> changes) {
     var body = AdminApiClient.object();
     for (var change : changes.entrySet()) {

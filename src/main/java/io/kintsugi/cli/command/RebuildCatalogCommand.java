@@ -12,13 +12,14 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/// Brings the catalog back from the origins.
+/// `kintsugi rebuild-catalog`: restores the catalog from the journal on the origins and waits for
+/// the result.
 @Command(
     name = "rebuild-catalog",
     mixinStandardHelpOptions = true,
     description = {
-      "Brings the catalog back from the origins.",
-      "For a node whose database was lost, or restored from an older state."
+      "Rebuilds the catalog from the origins.",
+      "Use it after the database was lost or restored from an old backup."
     })
 public final class RebuildCatalogCommand implements Callable<Integer> {
   private static final long POLL_MILLIS = 300;
@@ -26,12 +27,12 @@ public final class RebuildCatalogCommand implements Callable<Integer> {
   @Option(names = "--dry-run", description = "Only shows what would be restored.")
   private boolean dryRun;
 
-  @Option(names = "--accept-gap", description = "Goes on where changes are missing.")
+  @Option(names = "--accept-gap", description = "Continues past missing journal entries.")
   private boolean acceptGap;
 
   @Option(
       names = "--from-empty",
-      description = "Drops what the catalog holds now, changes too that no origin knows.")
+      description = "Discards the current catalog first, including changes that were never journaled.")
   private boolean fromEmpty;
 
   @Spec private @Nullable CommandSpec spec;
@@ -63,7 +64,7 @@ public final class RebuildCatalogCommand implements Callable<Integer> {
     out.println(
         !done
             ? "FAILED: " + rebuild.path("error").asText()
-            : rehearsed ? "Nothing was changed. A rebuild would restore:" : "The catalog is back:");
+            : rehearsed ? "Nothing was changed. A rebuild would restore:" : "Catalog restored:");
     rebuild
         .path("counts")
         .properties()
@@ -76,13 +77,13 @@ public final class RebuildCatalogCommand implements Callable<Integer> {
             ? ""
             : " (snapshot of " + rebuild.path("snapshot_seq").asText() + ")",
         words(rebuild.path("sources")));
-    list(out, "MISSING changes, on no origin that answers", rebuild.path("gaps"));
-    list(out, "not believed", rebuild.path("refused"));
+    list(out, "MISSING changes, not found on any reachable origin", rebuild.path("gaps"));
+    list(out, "rejected", rebuild.path("refused"));
     list(
         out,
-        "uncertain: whole on the origins, but in no journal; restored",
+        "uncertain: complete on the origins but not journaled; restored",
         rebuild.path("uncertain"));
-    list(out, "in no journal, and not restored", rebuild.path("not_adopted"));
+    list(out, "not journaled and not restored", rebuild.path("not_adopted"));
     if (done && !rehearsed) {
       out.printf("catalog: %s%n", view.path("state").asText());
     }

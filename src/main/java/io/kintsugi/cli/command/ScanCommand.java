@@ -16,12 +16,12 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/// Scans: begun, seen, held and ended.
+/// `kintsugi scan`: starts, inspects, pauses, resumes and cancels scans.
 @Command(
     name = "scan",
     mixinStandardHelpOptions = true,
     synopsisSubcommandLabel = "COMMAND",
-    description = "Starts, shows and steers scans.")
+    description = "Starts, shows and controls scans.")
 public final class ScanCommand {
   @Spec private @Nullable CommandSpec spec;
 
@@ -33,7 +33,7 @@ public final class ScanCommand {
     return new TaskCommandSupport(root(), "scan", ScanCommand::print, ScanCommand::verdict);
   }
 
-  /// A scan that could not look everywhere has not done what it was asked for.
+  /// A scan that could not check every shard counts as failed.
   static int verdict(JsonNode scan) {
     return scan.path("complete").asBoolean() ? KintsugiCli.DONE : KintsugiCli.FAILED;
   }
@@ -43,17 +43,17 @@ public final class ScanCommand {
       @Option(
               names = "--strategy",
               defaultValue = "Full",
-              description = "Full (the default); others where the node has them.")
+              description = "Scan strategy; default: Full.")
           String strategy,
-      @Option(names = "--mode", description = "Quick, Normal or Deep; default: the policy's.")
+      @Option(names = "--mode", description = "Quick, Normal or Deep; default: from the scan policy.")
           @Nullable String mode,
-      @Option(names = "--bucket", paramLabel = "BUCKET", description = "Only this one; repeatable.")
+      @Option(names = "--bucket", paramLabel = "BUCKET", description = "Bucket to scan; repeatable.")
           @Nullable List<String> buckets,
-      @Option(names = "--max-objects", description = "Ends after that many.")
+      @Option(names = "--max-objects", description = "Stops after this many objects.")
           @Nullable Long maxObjects,
       @Option(names = "--priority", description = "Low, Normal, High, Critical or Emergency.")
           @Nullable String priority,
-      @Option(names = "--watch", description = "Stays until the scan has ended.") boolean watch) {
+      @Option(names = "--watch", description = "Waits until the scan ends.") boolean watch) {
     var body = AdminApiClient.object();
     var asked = body.putObject("strategy").put("type", strategy);
     if (mode != null) {
@@ -89,10 +89,10 @@ public final class ScanCommand {
                         data.path("estimated_duration").asText("-")));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Shows a scan and what it found.")
+  @Command(mixinStandardHelpOptions = true, description = "Shows a scan's progress and issues.")
   int status(
       @Parameters(paramLabel = "SCAN") String id,
-      @Option(names = "--watch", description = "Stays until the scan has ended.") boolean watch) {
+      @Option(names = "--watch", description = "Waits until the scan ends.") boolean watch) {
     return scan().status(id, watch);
   }
 
@@ -118,17 +118,17 @@ public final class ScanCommand {
         });
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Holds a scan.")
+  @Command(mixinStandardHelpOptions = true, description = "Pauses a scan.")
   int pause(@Parameters(paramLabel = "SCAN") String id) {
     return scan().steer(id, "pause");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Lets a held scan go on.")
+  @Command(mixinStandardHelpOptions = true, description = "Resumes a paused scan.")
   int resume(@Parameters(paramLabel = "SCAN") String id) {
     return scan().steer(id, "resume");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Ends a scan for good.")
+  @Command(mixinStandardHelpOptions = true, description = "Cancels a scan.")
   int cancel(@Parameters(paramLabel = "SCAN") String id) {
     return scan().steer(id, "cancel");
   }

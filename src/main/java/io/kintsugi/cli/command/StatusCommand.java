@@ -8,11 +8,11 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
-/// How the node and its parts are.
+/// `kintsugi status`: shows the health of the node and its subsystems.
 @Command(
     name = "status",
     mixinStandardHelpOptions = true,
-    description = "How the node and its parts are.")
+    description = "Shows the health of the node and its subsystems.")
 public final class StatusCommand implements Callable<Integer> {
   @Spec private @Nullable CommandSpec spec;
 

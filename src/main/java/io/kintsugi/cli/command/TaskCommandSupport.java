@@ -8,17 +8,15 @@ import java.io.PrintStream;
 import java.util.function.BiConsumer;
 import java.util.function.ToIntFunction;
 
-/// One kind of task of a node: how it is followed, shown and steered.
+/// The status, watch and control logic shared by the `scan` and `heal` commands.
 ///
-/// @param kind as the paths of the node name it
-/// @param people shows a task to people
-/// @param verdict the exit code of a task that has ended
+/// @param kind the path segment after `/admin/`
+/// @param exitCode maps a finished task to the process exit code
 record TaskCommandSupport(
     KintsugiCli root,
     String kind,
     BiConsumer<PrintStream, JsonNode> people,
     ToIntFunction<JsonNode> verdict) {
-  /// What is said of a task that was just begun.
   int begun(String id, JsonNode response, boolean watch, Runnable said) {
     return watch ? follow(id) : root.answer(response, said);
   }

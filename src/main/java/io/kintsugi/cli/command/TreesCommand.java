@@ -18,11 +18,11 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/// Federated buckets: one tree over folders of several origins.
+/// `kintsugi trees`: manages, lists and verifies federated buckets.
 @Command(
     name = "trees",
     mixinStandardHelpOptions = true,
-    description = "Federated buckets: one tree over folders of several origins.")
+    description = "Manages federated buckets, which merge directories of several origins.")
 public final class TreesCommand implements Callable<Integer> {
   private static final String PATH = "/api/v1/trees";
 
@@ -37,7 +37,7 @@ public final class TreesCommand implements Callable<Integer> {
     return list();
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Lists them (the default).")
+  @Command(mixinStandardHelpOptions = true, description = "Lists trees (the default).")
   int list() {
     var root = root();
     var data = root.api().get(PATH);
@@ -69,35 +69,34 @@ public final class TreesCommand implements Callable<Integer> {
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Mounts one, or says it anew: 'put photos nas:pictures:10 disk:photos:20'.")
+      description = "Creates or replaces a tree: 'put photos nas:pictures:10 disk:photos:20'.")
   int put(
       @Parameters(index = "0", paramLabel = "BUCKET") String name,
       @Parameters(index = "1..*", arity = "1..*", paramLabel = "ORIGIN[:PATH[:PRIORITY]]")
           List<String> sources,
       @Option(
               names = "--conflicts",
-              description = "What is shown where copies differ: priority, newest or keep_both.")
+              description = "Policy for differing replicas: priority, newest or keep_both.")
           @Nullable String conflicts,
-      @Option(names = "--writes", description = "Files can be written into it and deleted.")
+      @Option(names = "--writes", description = "Allows writing and deleting files.")
           boolean writes,
       @Option(
               names = "--replication-factor",
               paramLabel = "N",
-              description = "Of how many copies of a file are waited for (2).")
+              description = "Replicas required per write; default: 2.")
           @Nullable Integer copies,
       @Option(
               names = "--mirror",
               description =
-                  "off: rot is told; heal: and mended (with --writes unless said); equal: and"
-                      + " copies kept equal.")
+                  "off: report corruption; heal: also repair it (default with --writes); equal: also keep all replicas in sync.")
           @Nullable String mirror,
       @Option(
               names = "--verify",
-              description = "How long after all files were read they are read again: 30d, or off.")
+              description = "Interval between verifications, such as 30d, or off.")
           @Nullable String verify,
       @Option(
               names = "--bandwidth",
-              description = "10^6 bytes a second for reading and bringing copies; 0: no bound.")
+              description = "Limit for verification and mirroring in MB/s; 0 means unlimited.")
           @Nullable Integer megabytes) {
     var body = AdminApiClient.object().put("writes", writes);
     if (mirror != null) {
@@ -114,7 +113,7 @@ public final class TreesCommand implements Callable<Integer> {
       var parts = source.split(":", -1);
       if (parts.length > 3 || (parts.length == 3 && !parts[2].matches("\\d{1,7}"))) {
         throw new CliException(
-            "USAGE", "a source looks like nas:pictures:10, not '" + source + "'");
+            "USAGE", "invalid source '" + source + "'; expected ORIGIN[:PATH[:PRIORITY]]");
       }
       var entry = list.addObject().put("origin", parts[0]);
       if (parts.length > 1) {
@@ -136,11 +135,11 @@ public final class TreesCommand implements Callable<Integer> {
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "A page of its files, with where each of their copies lies.")
+      description = "Lists one page of files and their replicas.")
   int files(
       @Parameters(index = "0", paramLabel = "BUCKET") String name,
       @Parameters(index = "1", arity = "0..1", paramLabel = "PREFIX") @Nullable String prefix,
-      @Option(names = "--after", description = "Those behind this key.") @Nullable String after) {
+      @Option(names = "--after", description = "Starts after this key.") @Nullable String after) {
     var path = PATH + "/" + AdminApiClient.escape(name) + "/files";
     var query = new StringJoiner("&", "?", "").setEmptyValue("");
     if (prefix != null) {
@@ -166,11 +165,11 @@ public final class TreesCommand implements Callable<Integer> {
           for (var silent : data.path("silent_origins")) {
             root.out()
                 .println(
-                    "not complete: %s: %s"
+                    "incomplete: %s: %s"
                         .formatted(silent.path("origin").asText(), silent.path("reason").asText()));
           }
           if (data.hasNonNull("as_of")) {
-            root.out().println("as it was last seen, since " + data.path("as_of").asText());
+            root.out().println("cached listing as of " + data.path("as_of").asText());
           }
           if (data.hasNonNull("next")) {
             root.out().println("more: --after '" + data.path("next").asText() + "'");
@@ -181,11 +180,11 @@ public final class TreesCommand implements Callable<Integer> {
   @Command(
       mixinStandardHelpOptions = true,
       description =
-          "Reads all its files now, and mends and mirrors as it says; tells how far it is.")
+          "Verifies all files now, healing and mirroring as configured.")
   int verify(
       @Parameters(paramLabel = "BUCKET") String name,
-      @Option(names = "--status", description = "Begins nothing.") boolean status,
-      @Option(names = "--watch", description = "Stays until all files were read.") boolean watch) {
+      @Option(names = "--status", description = "Only shows progress.") boolean status,
+      @Option(names = "--watch", description = "Waits until verification ends.") boolean watch) {
     var root = root();
     var path = PATH + "/" + AdminApiClient.escape(name) + "/verify";
     var data = status ? root.api().get(path) : root.api().post(path, AdminApiClient.object());
@@ -205,7 +204,7 @@ public final class TreesCommand implements Callable<Integer> {
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "What was written or deleted and waits for origins that are away.")
+      description = "Lists writes and deletes that have not reached every origin.")
   int pending(@Parameters(paramLabel = "BUCKET") String name) {
     var root = root();
     var data = root.api().get(PATH + "/" + AdminApiClient.escape(name) + "/pending");
@@ -228,7 +227,7 @@ public final class TreesCommand implements Callable<Integer> {
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Forgets one; its files stay as they are.")
+      description = "Removes a tree without deleting its files.")
   int forget(@Parameters(paramLabel = "BUCKET") String name) {
     root().api().delete(PATH + "/" + AdminApiClient.escape(name));
     return list();

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// The administrative subcommands of `kintsugi`.
 @NullMarked
 package io.kintsugi.cli.command;
 

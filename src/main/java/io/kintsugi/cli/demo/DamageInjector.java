@@ -15,7 +15,7 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.TreeMap;
 
-/// Breaks what lies below the origins of one data directory, behind the node's back.
+/// Applies a [DamagePlan] by modifying shard files on disk while the demo node is running.
 final class DamageInjector {
   private static final int BITS = 8;
 
@@ -27,7 +27,7 @@ final class DamageInjector {
     aside = data.resolve("swapped-shard");
   }
 
-  /// Everything that lies there, by write.
+  /// Returns all shards on disk, grouped by write.
   List<DamagePlan.Stored> look() {
     var byWrite = new TreeMap<String, List<DemoShardFile>>();
     try (var paths = Files.walk(origins)) {
@@ -38,7 +38,7 @@ final class DamageInjector {
         }
       }
     } catch (IOException | java.io.UncheckedIOException e) {
-      throw new CliException("AMISS", "cannot look at " + origins + ": " + e.getMessage(), e);
+      throw new CliException("AMISS", "cannot list " + origins + ": " + e.getMessage(), e);
     }
     return byWrite.values().stream().map(DamageInjector::stored).toList();
   }
@@ -49,7 +49,8 @@ final class DamageInjector {
     return new DamagePlan.Stored(first.object(), first.k(), first.m(), List.copyOf(shards));
   }
 
-  /// Bytes of all files there. Nothing is ever removed, so what it grows by was written.
+  /// Returns the total size of all files. The node deletes nothing during the demo, so growth
+  /// equals bytes written.
   long storedBytes() {
     long bytes = 0;
     try (var paths = Files.walk(origins)) {
@@ -57,7 +58,7 @@ final class DamageInjector {
         bytes += Files.size(path);
       }
     } catch (IOException | java.io.UncheckedIOException e) {
-      throw new CliException("AMISS", "cannot look at " + origins + ": " + e.getMessage(), e);
+      throw new CliException("AMISS", "cannot list " + origins + ": " + e.getMessage(), e);
     }
     return bytes;
   }
@@ -66,7 +67,7 @@ final class DamageInjector {
     try (var directories = Files.list(origins)) {
       return directories.map(directory -> directory.getFileName().toString()).sorted().toList();
     } catch (IOException e) {
-      throw new CliException("AMISS", "cannot look at " + origins + ": " + e.getMessage(), e);
+      throw new CliException("AMISS", "cannot list " + origins + ": " + e.getMessage(), e);
     }
   }
 
@@ -76,7 +77,7 @@ final class DamageInjector {
       try {
         strike(blow, random);
       } catch (IOException e) {
-        throw new CliException("AMISS", "cannot break " + blow.shard().path() + ": " + e, e);
+        throw new CliException("AMISS", "cannot damage " + blow.shard().path() + ": " + e, e);
       }
     }
   }
@@ -108,7 +109,6 @@ final class DamageInjector {
     }
   }
 
-  /// Leaves what is shorter already as it is.
   private static void truncate(DemoShardFile shard, long to) throws IOException {
     try (var file = FileChannel.open(shard.path(), StandardOpenOption.WRITE)) {
       file.truncate(to);
@@ -121,9 +121,9 @@ final class DamageInjector {
     Files.move(aside, other, StandardCopyOption.ATOMIC_MOVE);
   }
 
-  /// Leaves not one good block, so that nothing of it can be used.
+  /// Destroys every block of the shard.
   private static void destroy(DemoShardFile shard, Random random) throws IOException {
-    // What shares a file with others must not take them with it.
+    // Overwrite a packed shard in place, to leave the rest of its pack intact.
     switch (shard.packed() ? 2 : random.nextInt(3)) {
       case 0 -> Files.delete(shard.path());
       case 1 -> truncate(shard, 0);
@@ -140,7 +140,7 @@ final class DamageInjector {
     }
   }
 
-  /// Removes every file of one origin, its marker too; how many there were.
+  /// Deletes all files of an origin, including its marker, and returns their number.
   int empty(String origin) {
     int files = 0;
     var root = origins.resolve(origin);

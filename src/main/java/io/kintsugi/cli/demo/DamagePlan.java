@@ -13,13 +13,12 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/// What the demonstration breaks, chosen by a seed: within parity for each object, except where it
-/// is told to go beyond.
+/// The shard faults that the demo injects, derived from a random seed. Every object stays
+/// recoverable except those in `lost`.
 ///
-/// @param emptied the origin that loses everything
-/// @param lost names of the objects that cannot be rebuilt afterwards
+/// @param wipedOrigin the origin whose files are all deleted
+/// @param lost the objects that are deliberately damaged beyond their parity
 record DamagePlan(String emptied, List<Blow> blows, List<String> lost) {
-  /// How a shard is broken.
   enum Kind {
     DELETE_DATA("data shards deleted"),
     FLIP_DATA("bits flipped in data"),
@@ -30,7 +29,7 @@ record DamagePlan(String emptied, List<Blow> blows, List<String> lost) {
     SWAP("shards swapped"),
     DELETE_PARITY("parity shards deleted"),
     DELETE_PACK("shards in a deleted pack"),
-    TRUNCATE_PACK("shards behind the end of a truncated pack"),
+    TRUNCATE_PACK("shards cut off a truncated pack"),
     DESTROY("shards destroyed beyond parity");
 
     final String label;
@@ -63,12 +62,10 @@ record DamagePlan(String emptied, List<Blow> blows, List<String> lost) {
           Kind.SWAP,
           Kind.DELETE_PARITY);
 
-  /// Losses for every object: what it has on the emptied origin, and one blow.
+  /// A recoverable object loses its shard on the wiped origin and at most one more.
   static final int LOSSES = 2;
 
-  /// One broken shard.
-  ///
-  /// @param other the one it changes places with, in a swap
+  /// @param other the second shard of a swap, otherwise null
   record Blow(Kind kind, DemoShardFile shard, @Nullable DemoShardFile other) {}
 
   /// All shards of one write.
@@ -77,26 +74,24 @@ record DamagePlan(String emptied, List<Blow> blows, List<String> lost) {
       return shards.getFirst().hasBlocks();
     }
 
-    /// Nothing is missing.
     boolean isWhole() {
       return shards.stream().map(DemoShardFile::index).distinct().count() == k + m;
     }
 
-    /// Nothing is there twice. What was given up as too slow may have landed all the same, beside
-    /// what was written in its place, and which of the two counts cannot be seen.
+    /// A timed-out shard write may have completed next to its replacement. The files alone do not
+    /// show which of the two the catalog references.
     boolean isPlain() {
       return shards.size() == k + m;
     }
   }
 
-  /// @param beyond how many objects to break for good
   static DamagePlan plan(List<Stored> stored, String emptied, int beyond, long seed) {
     var random = new Random(seed);
     var shuffled = new ArrayList<>(stored);
     Collections.shuffle(shuffled, random);
     var blows = new ArrayList<Blow>();
     var lost = new ArrayList<String>();
-    // An empty object needs none of its shards to be given back, so it cannot be lost.
+    // An empty object is readable without any shard, so it cannot be lost.
     var breakable =
         shuffled.stream().filter(object -> object.hasBytes() && object.isPlain()).toList();
     var doomed = breakable.subList(0, Math.min(beyond, breakable.size()));
@@ -113,12 +108,12 @@ record DamagePlan(String emptied, List<Blow> blows, List<String> lost) {
             .filter(object -> !spared.contains(object.shards().getFirst().writeId()))
             .toList();
     breakOne(rest, emptied, random, blows);
-    // Last, for nothing can be broken in a pack that is gone.
+    // Pack faults come last, because other faults need the pack to exist.
     blows.addAll(packs);
     return new DamagePlan(emptied, List.copyOf(blows), List.copyOf(lost));
   }
 
-  /// One shard of each, in another way each time: in the one that has waited longest.
+  /// Damages one shard per object, using the least recently used applicable kind.
   private static void breakOne(
       List<Stored> objects, String emptied, Random random, List<Blow> blows) {
     var kinds = new ArrayList<>(WITHIN);
@@ -138,7 +133,8 @@ record DamagePlan(String emptied, List<Blow> blows, List<String> lost) {
     }
   }
 
-  /// Of the next object that has a shard to change places with; it is broken by that.
+  /// Picks a swappable shard and removes its object from the queue, because the swap damages it
+  /// too.
   private static @Nullable DemoShardFile pickOther(
       ArrayDeque<Stored> left, String emptied, Random random) {
     for (var object : left) {
@@ -171,7 +167,7 @@ record DamagePlan(String emptied, List<Blow> blows, List<String> lost) {
     return fitting.isEmpty() ? null : fitting.get(random.nextInt(fitting.size()));
   }
 
-  /// How many shards each kind of blow hits.
+  /// Returns the number of affected shards per kind.
   Map<Kind, Integer> counts() {
     var counts = new EnumMap<Kind, Integer>(Kind.class);
     for (var blow : blows) {
@@ -180,8 +176,7 @@ record DamagePlan(String emptied, List<Blow> blows, List<String> lost) {
     return counts;
   }
 
-  /// Names of all objects that were hit, or had a shard on the emptied origin; but for those of
-  /// which that cannot be seen.
+  /// Returns the objects that are certain to be damaged by a fault or by the wiped origin.
   List<String> hit(List<Stored> stored) {
     var names = new TreeSet<String>();
     for (var blow : blows) {
@@ -199,7 +194,7 @@ record DamagePlan(String emptied, List<Blow> blows, List<String> lost) {
     return List.copyOf(names);
   }
 
-  /// Names of objects that may have been hit, or not.
+  /// Returns the objects with duplicate shards, which may or may not be damaged.
   static Set<String> doubtful(List<Stored> stored) {
     return stored.stream().filter(object -> !object.isPlain()).map(Stored::object).collect(toSet());
   }

@@ -17,13 +17,13 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/// The demonstration: stores a directory, breaks the storage with a hammer, and watches it mend.
+/// `kintsugi demo`: starts a temporary node, runs the [DemoScenario] and cleans up.
 @Command(
     name = "demo",
     mixinStandardHelpOptions = true,
-    description = "Stores a directory, breaks the storage with a hammer and watches it mend.")
+    description = "Stores a directory, damages the storage and shows it healing.")
 public final class DemoCommand implements Callable<Integer> {
-  /// Shards take 8/6 of an object, copies three times its size, heals write some of it again.
+  /// Erasure coding uses 8/6 of an object's size, replication 3 times, and heals rewrite some data.
   private static final double SPACE_FACTOR = 3;
 
   private static final long SPACE_BYTES = 500_000_000;
@@ -37,25 +37,25 @@ public final class DemoCommand implements Callable<Integer> {
   @Parameters(
       arity = "0..1",
       paramLabel = "DIR",
-      description = "What to store; default: the lib directory of this JDK.")
+      description = "Directory to store; default: the lib directory of this JDK.")
   private @Nullable Path source;
 
-  @Option(names = "--beyond", description = "Breaks ten objects for good; ends with 3.")
+  @Option(names = "--beyond", description = "Damages ten objects beyond repair; exits with 3.")
   private boolean beyond;
 
   @Option(
       names = "--data",
       paramLabel = "DIR",
-      description = "Data directory, which must not exist or be empty; default: a new one.")
+      description = "Data directory, which must be new or empty; default: a temporary one.")
   private @Nullable Path data;
 
-  @Option(names = "--keep", description = "Leaves the data directory as it is at the end.")
+  @Option(names = "--keep", description = "Keeps the data directory afterwards.")
   private boolean keep;
 
-  @Option(names = "--seed", description = "Chooses what is broken; default: a new one.")
+  @Option(names = "--seed", description = "Random seed for the damage.")
   private @Nullable Long seed;
 
-  /// Then the node's log is kept.
+  /// The node's log is kept after a failure.
   private boolean failed;
 
   @Override
@@ -96,14 +96,12 @@ public final class DemoCommand implements Callable<Integer> {
         if (content.findAny().isPresent()) {
           throw new CliException(
               "USAGE",
-              absolute
-                  + " is not empty; the demonstration breaks what is stored there, so it takes"
-                  + " only a directory of its own");
+              absolute + " is not empty; the demo damages its data directory, so choose a new one");
         }
       }
       return absolute;
     } catch (IOException e) {
-      throw new CliException("AMISS", "cannot make a data directory: " + e.getMessage(), e);
+      throw new CliException("AMISS", "cannot create the data directory: " + e.getMessage(), e);
     }
   }
 
@@ -113,7 +111,7 @@ public final class DemoCommand implements Callable<Integer> {
     if (free < need) {
       throw new CliException(
           "AMISS",
-          "%s has %s free, the demonstration needs about %s; choose another place with --data"
+          "%s has %s free, but the demo needs about %s; choose another directory with --data"
               .formatted(directory, UnitFormat.bytes(free), UnitFormat.bytes(need)));
     }
   }

@@ -19,7 +19,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/// A real node as a child process of the demonstration, ended with it.
+/// Runs a node as a child process for the duration of the demo.
 final class DemoNode implements AutoCloseable {
   private static final Pattern READY = Pattern.compile("ready http=(\\S+) s3=(\\S+)");
   private static final long START_SECONDS = 120;
@@ -29,7 +29,7 @@ final class DemoNode implements AutoCloseable {
       "-Xmx1g --add-modules=jdk.incubator.vector --enable-native-access=ALL-UNNAMED"
           + " --sun-misc-unsafe-memory-access=allow";
 
-  /// Settings of the caller's own node, which are not this one's.
+  /// Keeps the user's own node configuration away from the demo node.
   private static final List<String> NOT_INHERITED =
       List.of(
           "KINTSUGI_POSTGRES",
@@ -52,14 +52,14 @@ final class DemoNode implements AutoCloseable {
     this.afterStop = afterStop;
   }
 
-  /// Starts it and waits until it serves.
+  /// Starts the node and waits until it is ready.
   ///
-  /// @param afterStop runs once it has ended, in whatever way this process ends
+  /// @param afterStop runs after the node has stopped, including on JVM shutdown
   static DemoNode start(Path data, Path log, Runnable afterStop) {
     try {
       Files.createDirectories(data);
       var builder = new ProcessBuilder(command(data)).redirectErrorStream(true);
-      // Not in the caller's directory, whose kintsugi.toml is not meant for this node.
+      // Avoid picking up a kintsugi.toml in the user's working directory.
       builder.directory(data.toFile());
       NOT_INHERITED.forEach(builder.environment()::remove);
       builder.environment().put("KINTSUGI_PARENT", Long.toString(ProcessHandle.current().pid()));
@@ -113,16 +113,16 @@ final class DemoNode implements AutoCloseable {
     } catch (IOException e) {
       ready.completeExceptionally(e);
     }
-    ready.completeExceptionally(new IOException("it ended before it served"));
+    ready.completeExceptionally(new IOException("the process exited during startup"));
   }
 
   private void awaitReady() {
     try {
       ready.get(START_SECONDS, TimeUnit.SECONDS);
     } catch (TimeoutException e) {
-      throw amiss("it does not serve after " + START_SECONDS + " s", e);
+      throw amiss("not ready after " + START_SECONDS + " s", e);
     } catch (ExecutionException e) {
-      throw amiss("it ended before it served", e);
+      throw amiss("the process exited during startup", e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw amiss("interrupted", e);
@@ -134,7 +134,6 @@ final class DemoNode implements AutoCloseable {
     return new CliException("AMISS", "the node did not start: " + why + lastLines(), cause);
   }
 
-  /// What the node said last, for a report of trouble.
   String lastLines() {
     try {
       var lines = Files.readAllLines(log);
@@ -165,7 +164,7 @@ final class DemoNode implements AutoCloseable {
     return URI.create(ready.join().group(2));
   }
 
-  /// Stops it, by force if it does not go by itself.
+  /// Stops the node, killing it after a timeout.
   @Override
   public synchronized void close() {
     if (stopped) {

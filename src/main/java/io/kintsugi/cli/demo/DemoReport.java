@@ -9,7 +9,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/// What the demonstration did and how long it took.
+/// Collects and prints the demo's final summary of results and phase timings.
 final class DemoReport {
   private record Phase(String name, long bytes, Duration time) {}
 

@@ -9,14 +9,11 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/// The issues of one scan.
+/// The issues reported by one scan during the demo.
 record DemoScanResult(List<Issue> issues) {
-  /// One thing a scan found.
-  ///
-  /// @param object bucket and key
+  /// @param object the object's name as `bucket/key`
   record Issue(String type, String severity, String object, String description) {}
 
-  /// Reads every page.
   static DemoScanResult of(AdminApiClient api, String scanId) {
     var issues = new ArrayList<Issue>();
     var path = "/admin/scan/" + AdminApiClient.escape(scanId) + "/status";
@@ -52,7 +49,7 @@ record DemoScanResult(List<Issue> issues) {
             .toList());
   }
 
-  /// How many there are of each type and severity.
+  /// Returns the number of issues per type and severity.
   Map<String, Integer> counts() {
     var counts = new TreeMap<String, Integer>();
     for (var issue : issues) {

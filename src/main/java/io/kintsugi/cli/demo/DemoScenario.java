@@ -23,8 +23,8 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicLong;
 
-/// Stores a tree, breaks what lies on disk, and holds the node to finding and mending all of it.
-/// Whatever is not as it must be ends it with an [CliException] that says so.
+/// The steps of the demo: upload a directory, damage shards on disk, scan, heal, scan again and
+/// read everything back. Throws [CliException] if any step has an unexpected result.
 final class DemoScenario {
   private static final String ACCESS_KEY = "kintsugi";
   private static final String SECRET_KEY = "kintsugi-secret";
@@ -51,7 +51,7 @@ final class DemoScenario {
     bytes = files.stream().mapToLong(DemoSourceFile::bytes).sum();
   }
 
-  /// Does all of it; answers with the exit code.
+  /// Returns the process exit code.
   int run(Path tree, long seed, int beyond) {
     out.printf("node    %s  S3 %s  (process %d)%n", node.httpUrl(), node.s3(), node.pid());
     out.printf("source  %s: %d files, %s%n", tree, files.size(), UnitFormat.bytes(bytes));
@@ -73,12 +73,11 @@ final class DemoScenario {
   private int verdict(SortedSet<String> lost) {
     out.println();
     if (lost.isEmpty()) {
-      out.println("All objects are back, byte for byte.");
+      out.println("All objects were restored byte for byte.");
       return KintsugiCli.DONE;
     }
     out.printf(
-        "Exactly the %d objects broken beyond parity are lost, all others are back, byte for"
-            + " byte:%n",
+        "Only the %d objects damaged beyond parity are lost; all others were restored byte for byte:%n",
         lost.size());
     lost.forEach(name -> out.println("  " + name));
     return KintsugiCli.LOST;
@@ -94,7 +93,7 @@ final class DemoScenario {
     }
     var bar = new ProgressBar(out, "store");
     var done = new AtomicLong();
-    // The largest first, so that no long one is left alone at the end.
+    // Upload the largest files first to avoid a long tail.
     var ordered = new ArrayList<>(files);
     ordered.sort((a, b) -> Long.compare(b.bytes(), a.bytes()));
     timed(
@@ -121,8 +120,8 @@ final class DemoScenario {
     return sum;
   }
 
-  /// What lies on the origins once the stragglers of the last writes have landed too. The node must
-  /// count them as well: what it gave up as too slow may lie there, and is mended elsewhere.
+  /// Waits until all shards are on disk and the node reports full redundancy. Both are needed,
+  /// because a timed-out shard may exist on disk while the node is still replacing it.
   private List<DamagePlan.Stored> settled() {
     long deadline = System.nanoTime() + TIMEOUT.toNanos();
     while (true) {
@@ -130,11 +129,11 @@ final class DemoScenario {
       boolean landed =
           stored.size() >= files.size() && stored.stream().allMatch(DamagePlan.Stored::isWhole);
       if (landed && countsAllWhole()) {
-        // What was mended since the look lies twice now.
+        // List again to include the duplicates that heals created in the meantime.
         return hammer.look();
       }
       if (System.nanoTime() > deadline) {
-        throw amiss("some shards of what was stored never reached their origins");
+        throw amiss("timed out waiting for all shards to be written");
       }
       alive();
       TaskPoller.pause();
@@ -158,20 +157,20 @@ final class DemoScenario {
   }
 
   private DamagePlan breakThings(List<DamagePlan.Stored> stored, long seed, int beyond) {
-    title("Break the storage on disk");
+    title("Damage the storage on disk");
     var origins = hammer.originIds();
     var emptied = origins.get(new Random(seed).nextInt(origins.size()));
     var damage = DamagePlan.plan(stored, emptied, beyond, seed);
     if (damage.lost().size() < beyond) {
       throw amiss(
-          "to break %d objects for good, as many that are not empty must be stored"
+          "--beyond needs at least %d non-empty files"
               .formatted(beyond));
     }
     hammer.strike(damage, seed);
     int files = hammer.empty(emptied);
     var table = new TextTable("DAMAGE", "COUNT");
     damage.counts().forEach((kind, count) -> table.row(kind.label, count.toString()));
-    table.row("files of origin " + emptied + " gone, its marker too", Integer.toString(files));
+    table.row("files deleted from origin " + emptied + ", including its marker", Integer.toString(files));
     table.print(out, "  ");
     damage
         .counts()
@@ -181,13 +180,13 @@ final class DemoScenario {
     return damage;
   }
 
-  /// An emptied origin must not be taken for a healthy one.
+  /// Checks that the node detects the wiped origin as blank, then reinitializes it.
   private void replace(String origin) {
     var path = "/api/v1/origins/" + AdminApiClient.escape(origin);
     var blank = api.post(path + "/check", null);
     show(blank);
     if (!blank.path("marker").asText().equals("blank") || blank.path("writable").asBoolean()) {
-      throw amiss("the emptied origin " + origin + " is not refused as blank");
+      throw amiss("the wiped origin " + origin + " was not detected as blank");
     }
     var replaced = api.post(path + "/replace", null);
     show(replaced);
@@ -202,11 +201,11 @@ final class DemoScenario {
         origin.path("id").asText(),
         origin.path("marker").asText(),
         origin.path("health").asText(),
-        origin.path("writable").asBoolean() ? "writable" : "refused for writing");
+        origin.path("writable").asBoolean() ? "writable" : "not writable");
   }
 
   private void find(List<String> hit, Set<String> doubtful, SortedSet<String> lost) {
-    title("Scan, every byte");
+    title("Deep scan");
     var found = deepScan("scan", "deep scan");
     var table = new TextTable("FOUND", "COUNT");
     found.counts().forEach((what, count) -> table.row(what, count.toString()));
@@ -215,13 +214,13 @@ final class DemoScenario {
     var missed = new TreeSet<>(hit);
     missed.removeAll(found.objects());
     if (!missed.isEmpty()) {
-      throw amiss("the scan did not find the damage of " + some(missed));
+      throw amiss("the scan missed damage in " + some(missed));
     }
     var wronged = new TreeSet<>(found.objects());
     hit.forEach(wronged::remove);
     wronged.removeAll(doubtful);
     if (!wronged.isEmpty()) {
-      throw amiss("the scan found damage where there is none: " + some(wronged));
+      throw amiss("the scan reported intact objects as damaged: " + some(wronged));
     }
     requireLost(found, lost);
   }
@@ -229,7 +228,7 @@ final class DemoScenario {
   private static void requireLost(DemoScanResult found, SortedSet<String> lost) {
     if (!found.unrecoverable().equals(lost)) {
       throw amiss(
-          "lost must be [%s], but the scan says [%s]"
+          "expected lost objects [%s], but the scan reported [%s]"
               .formatted(some(lost), some(found.unrecoverable())));
     }
   }
@@ -261,7 +260,7 @@ final class DemoScenario {
       bar.show(drain.fraction(), drain.detail());
       alive();
       if (System.nanoTime() - begin > TIMEOUT.toNanos()) {
-        throw amiss("the heals do not come to an end: " + drain.detail());
+        throw amiss("healing timed out: " + drain.detail());
       }
       TaskPoller.pause();
     }
@@ -275,7 +274,7 @@ final class DemoScenario {
   }
 
   private void proveClean(SortedSet<String> lost) {
-    title("Scan again, every byte");
+    title("Deep scan after healing");
     var found = deepScan("scan", "second deep scan");
     var left = new TreeSet<>(found.objects());
     left.removeAll(lost);
@@ -288,7 +287,7 @@ final class DemoScenario {
     }
     requireLost(found, lost);
     out.println(
-        lost.isEmpty() ? "  no issues" : "  no issues but the " + lost.size() + " lost objects");
+        lost.isEmpty() ? "  no issues" : "  no issues except the " + lost.size() + " lost objects");
   }
 
   private void readBack(SortedSet<String> lost) {
@@ -312,22 +311,20 @@ final class DemoScenario {
     var complaints = wrong.stream().filter(complaint -> !complaint.isEmpty()).toList();
     if (!complaints.isEmpty()) {
       throw amiss(
-          complaints.size()
-              + " objects did not come back as they must: "
-              + String.join("; ", complaints.subList(0, Math.min(5, complaints.size()))));
+          complaints.size() + " objects failed the read-back check: " + String.join("; ", complaints.subList(0, Math.min(5, complaints.size()))));
     }
     report.fact("read back, byte for byte", Integer.toString(files.size() - lost.size()));
     if (!lost.isEmpty()) {
-      report.fact("lost, and said to be", Integer.toString(lost.size()));
+      report.fact("reported as lost", Integer.toString(lost.size()));
     }
   }
 
-  /// Empty if all is as it must be.
+  /// Returns an error message, or an empty string if the result is as expected.
   private String compare(DemoSourceFile file, boolean lost) {
     return switch (s3.get(file.bucket(), file.key())) {
-      case CliS3Client.Read.Whole _ when lost -> file.name() + " is lost but was answered";
+      case CliS3Client.Read.Whole _ when lost -> file.name() + " should be lost but was readable";
       case CliS3Client.Read.Whole(var _, var sha256) when sha256.equals(sum(file)) -> "";
-      case CliS3Client.Read.Whole _ -> file.name() + " has other bytes";
+      case CliS3Client.Read.Whole _ -> file.name() + " differs from its source";
       case CliS3Client.Read.Refused _ when lost -> "";
       case CliS3Client.Read.Refused(var reason) -> reason;
     };
@@ -347,7 +344,7 @@ final class DemoScenario {
 
   private void alive() {
     if (!node.isAlive()) {
-      throw amiss("the node ended:" + node.lastLines());
+      throw amiss("the node exited:" + node.lastLines());
     }
   }
 

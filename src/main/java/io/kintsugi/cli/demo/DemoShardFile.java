@@ -13,13 +13,13 @@ import java.util.List;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// A shard as it lies on an origin, in a file of its own or in a pack, told by its name and the few
-/// bytes that say whose it is (`docs/format.md`).
+/// The location and identity of a shard on disk, parsed from its header and footer so that the demo
+/// can damage specific parts of it.
 ///
-/// @param at where in its file it begins
-/// @param bytes it takes there
-/// @param packed whether it shares its file with others
-/// @param object bucket and key of the object it belongs to
+/// @param offset the shard's position in its file
+/// @param bytes the shard's length
+/// @param packed whether the file is a pack
+/// @param object the owning object as `bucket/key`
 record DemoShardFile(
     Path path,
     String origin,
@@ -50,10 +50,10 @@ record DemoShardFile(
   private static final int BLOCK_HEAD_BYTES = 64;
   private static final int PACK_ALIGN_BYTES = 64;
 
-  /// Bytes of a footer behind its JSON, which begin with the length of the JSON.
+  /// The fixed-size end of the footer, which starts with the length of the preceding JSON.
   private static final int FOOTER_TAIL_BYTES = 48;
 
-  /// The finished shards in a file, none if it is something else.
+  /// Returns the complete shards in a shard file or pack, or an empty list for other files.
   static List<DemoShardFile> read(Path root, Path path, String origin) throws IOException {
     if (PACK.matcher(root.relativize(path).toString()).matches()) {
       return readPack(path, origin);
@@ -100,7 +100,7 @@ record DemoShardFile(
         + header.getInt(FOOTER_BYTES_AT);
   }
 
-  /// Null if it is not finished.
+  /// Returns null if the shard is incomplete.
   private static @Nullable DemoShardFile read(
       Path path, String origin, FileChannel file, long at, long bytes, boolean packed)
       throws IOException {
@@ -141,7 +141,7 @@ record DemoShardFile(
     var buffer = ByteBuffer.allocate(count);
     while (buffer.hasRemaining()) {
       if (file.read(buffer, at + buffer.position()) < 0) {
-        throw new IOException("the file ends too early");
+        throw new IOException("unexpected end of file");
       }
     }
     return buffer.flip();
@@ -151,12 +151,10 @@ record DemoShardFile(
     return index < k;
   }
 
-  /// Whether it holds a block at all.
   boolean hasBlocks() {
     return blocksEnd() > blocksAt();
   }
 
-  /// Where its blocks begin, in its file.
   long blocksAt() {
     return at + (packed ? HEADER_BYTES : BLOCKS_AT);
   }

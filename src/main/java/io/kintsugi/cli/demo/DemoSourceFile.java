@@ -11,20 +11,19 @@ import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.List;
 
-/// A file of the tree that the demonstration stores, and the object it becomes.
+/// A local file that the demo uploads, with its target bucket and key.
 record DemoSourceFile(Path path, String bucket, String key, long bytes) {
   static final String LARGE_BUCKET = "demo-data";
   static final String SMALL_BUCKET = "demo-small";
 
-  /// Up to here an object is stored as copies, beyond it in shards with parity.
+  /// Objects up to this size are replicated; larger ones are erasure-coded.
   private static final long SMALL_BYTES_MAX = 131_072;
 
-  /// The largest object of a single PUT.
   private static final long BYTES_MAX = 5L * 1024 * 1024 * 1024;
 
   private static final int BUFFER_BYTES = 256 * 1024;
 
-  /// Every regular, readable file below a directory, by key.
+  /// Returns the readable regular files under a directory, sorted by key.
   static List<DemoSourceFile> below(Path root) {
     if (!Files.isDirectory(root)) {
       throw new CliException("USAGE", root + " is not a directory");
@@ -44,7 +43,7 @@ record DemoSourceFile(Path path, String bucket, String key, long bytes) {
       throw new CliException("AMISS", "cannot read " + root + ": " + e.getMessage(), e);
     }
     if (files.isEmpty()) {
-      throw new CliException("USAGE", root + " holds no file to store");
+      throw new CliException("USAGE", root + " contains no readable files");
     }
     files.sort(Comparator.comparing(DemoSourceFile::key));
     return files;
@@ -63,7 +62,7 @@ record DemoSourceFile(Path path, String bucket, String key, long bytes) {
     return HexFormat.of().formatHex(sum.digest());
   }
 
-  /// Bucket and key, as issues name an object.
+  /// Returns `bucket/key`, the form used in scan results.
   String name() {
     return bucket + "/" + key;
   }

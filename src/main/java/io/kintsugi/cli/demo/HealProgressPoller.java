@@ -4,9 +4,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.command.BucketsCommand;
 
-/// How far the heals are that follow a scan: told by how many further losses each object survives.
+/// Tracks the demo's heal phase by counting fully redundant objects in the durability report.
 final class HealProgressPoller {
-  /// Between two heals the healer may be idle for a moment.
+  /// The healer may be idle briefly between two heals.
   private static final int QUIET_LOOKS = 4;
 
   private final AdminApiClient api;
@@ -21,7 +21,7 @@ final class HealProgressPoller {
     this.lost = lost;
   }
 
-  /// Looks; whether everything that can be healed is.
+  /// Refreshes the counts and returns true once all recoverable objects are healed.
   boolean look() {
     total = 0;
     full = 0;
@@ -50,6 +50,6 @@ final class HealProgressPoller {
   }
 
   String detail() {
-    return "%d of %d objects whole".formatted(full, total);
+    return "%d of %d objects intact".formatted(full, total);
   }
 }

@@ -15,14 +15,14 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 
-/// What the demonstration does to whole packs: one is deleted, of another the end is cut off, so
-/// that no object loses more than it can.
+/// Chooses one pack to delete and one to truncate in the demo, without making any further object
+/// unrecoverable.
 final class PackDamagePlan {
   private PackDamagePlan() {}
 
-  /// One blow for each shard that is lost.
+  /// Returns one fault per affected shard.
   ///
-  /// @param lost names of objects that cannot be rebuilt anyway
+  /// @param lost objects that are already unrecoverable
   static List<Blow> plan(List<Stored> stored, String emptied, Set<String> lost, Random random) {
     var parity = new HashMap<String, Integer>();
     var packs = new TreeMap<Path, List<DemoShardFile>>();
@@ -59,7 +59,7 @@ final class PackDamagePlan {
     }
   }
 
-  /// From the end of a pack, at most half of it.
+  /// Cuts off at most half of one pack's shards.
   private static void truncate(
       List<List<DemoShardFile>> packs,
       Set<String> lost,

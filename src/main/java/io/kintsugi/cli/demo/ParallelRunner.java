@@ -8,13 +8,13 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.function.Function;
 
-/// The same work for many, a few at a time.
+/// Applies a blocking function to a list on a small thread pool.
 final class ParallelRunner {
   private static final int AT_ONCE = 8;
 
   private ParallelRunner() {}
 
-  /// Results in the order of `items`; the first failure ends it.
+  /// Returns the results in input order. A failure cancels the remaining work.
   static <T, R> List<R> map(List<T> items, Function<T, R> work) {
     var threads = Executors.newFixedThreadPool(AT_ONCE, Thread.ofPlatform().daemon().factory());
     try {

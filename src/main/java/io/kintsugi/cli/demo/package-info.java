@@ -1,4 +1,5 @@
-/// Describe this package.
+/// The `kintsugi demo` command, which damages a temporary node's storage and verifies that it
+/// heals.
 @NullMarked
 package io.kintsugi.cli.demo;
 

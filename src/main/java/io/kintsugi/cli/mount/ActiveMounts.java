@@ -8,15 +8,13 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/// What is mounted where, as the kernel's list tells; the mounts themselves are not touched.
+/// Looks up mounts in `/proc/self/mountinfo` without accessing the mounted file systems.
 final class ActiveMounts {
   private static final Path LIST = Path.of("/proc/self/mountinfo");
   private static final Pattern OCTAL = Pattern.compile("\\\\([0-7]{3})");
   private static final int PLACE_FIELD = 4;
 
-  /// One mount.
-  ///
-  /// @param source such as `kintsugi:photos`
+  /// @param source for example `kintsugi:photos`
   record Mount(String type, String source) {
     boolean isOurs() {
       return type.equals("fuse.rclone") && source.startsWith(RcloneOptions.REMOTE + ":");
@@ -25,12 +23,12 @@ final class ActiveMounts {
 
   private ActiveMounts() {}
 
-  /// What is mounted at a directory, on top.
+  /// Returns the topmost mount at a directory.
   static Optional<Mount> at(Path directory) {
     try {
       return at(Files.readString(LIST), directory.toString());
     } catch (IOException e) {
-      throw new CliException("AMISS", "cannot tell what is mounted: " + e.getMessage(), e);
+      throw new CliException("AMISS", "cannot read the mount table: " + e.getMessage(), e);
     }
   }
 
@@ -43,7 +41,7 @@ final class ActiveMounts {
         .map(ActiveMounts::mount);
   }
 
-  /// The fields behind the dash, of which there may be any number before it.
+  /// Type and source follow a dash that ends a variable number of optional fields.
   private static Mount mount(String[] fields) {
     int dash = PLACE_FIELD + 1;
     while (dash < fields.length && !fields[dash].equals("-")) {
@@ -54,7 +52,6 @@ final class ActiveMounts {
         : new Mount("unknown", "unknown");
   }
 
-  /// The list escapes spaces and the like.
   private static String plain(String field) {
     return OCTAL
         .matcher(field)

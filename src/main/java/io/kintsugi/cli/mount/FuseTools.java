@@ -10,14 +10,13 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 
-/// The programs and the device that mounts need.
+/// Checks the prerequisites for FUSE mounts and runs `fusermount3`.
 final class FuseTools {
   private static final Path DEVICE = Path.of("/dev/fuse");
   private static final long UNMOUNT_SECONDS = 20;
 
   private FuseTools() {}
 
-  /// Fails with what to install if the machine cannot mount anything.
   static void require() {
     var missing =
         List.of("rclone", "fusermount3").stream().filter(program -> !isThere(program)).toList();
@@ -31,10 +30,7 @@ final class FuseTools {
     if (!Files.isReadable(DEVICE) || !Files.isWritable(DEVICE)) {
       throw new CliException(
           "AMISS",
-          "this account cannot open "
-              + DEVICE
-              + "; load the kernel's module with 'modprobe fuse', or start the container with"
-              + " '--device /dev/fuse --cap-add SYS_ADMIN'");
+          "cannot open " + DEVICE + "; run 'modprobe fuse', or start the container with '--device /dev/fuse --cap-add SYS_ADMIN'");
     }
   }
 
@@ -45,16 +41,16 @@ final class FuseTools {
         .anyMatch(directory -> Files.isExecutable(Path.of(directory, program)));
   }
 
-  /// Takes a mount away; what was said against it, empty if it is gone.
+  /// Unmounts a directory. Returns an error message, or an empty string on success.
   ///
-  /// @param lazy also while somebody uses it: it goes when the last one is done
+  /// @param lazy detach even if the mount is in use
   static String unmount(Path directory, boolean lazy) {
     var command = List.of("fusermount3", lazy ? "-uz" : "-u", directory.toString());
     try {
       var process = new ProcessBuilder(command).redirectErrorStream(true).start();
       if (!process.waitFor(UNMOUNT_SECONDS, TimeUnit.SECONDS)) {
         process.destroyForcibly();
-        return "fusermount3 does not end";
+        return "fusermount3 timed out";
       }
       var said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
       return process.exitValue() == 0 ? "" : said.strip();

@@ -24,16 +24,15 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/// Gives a bucket as a directory for as long as it runs (B12): by rclone, from the S3 edge of a
-/// node.
+/// `kintsugi mount`: mounts a bucket by running rclone against the node's S3 endpoint, and unmounts
+/// it on exit (B12).
 @Command(
     name = "mount",
     sortOptions = false,
     mixinStandardHelpOptions = true,
     description = {
-      "Gives a bucket, federated or not, as a directory until Ctrl-C.",
-      "Keys are KINTSUGI_S3_ACCESS_KEY and KINTSUGI_S3_SECRET_KEY, else those of kintsugi.toml, else"
-          + " those of a development node."
+      "Mounts a regular or federated bucket until Ctrl-C.",
+      "Credentials come from KINTSUGI_S3_ACCESS_KEY and KINTSUGI_S3_SECRET_KEY, then kintsugi.toml, then the development defaults."
     })
 public final class MountCommand implements Callable<Integer> {
   private static final int S3_PORT = 9001;
@@ -51,57 +50,54 @@ public final class MountCommand implements Callable<Integer> {
       index = "1",
       arity = "0..1",
       paramLabel = "DIR",
-      description = "An empty directory; default: mount_point of kintsugi.toml.")
+      description = "An empty directory; default: mount_point in kintsugi.toml.")
   private @Nullable Path directory;
 
-  @Option(names = "--read-only", description = "Nothing can be written there (the default).")
+  @Option(names = "--read-only", description = "Mounts read-only (the default).")
   private boolean readOnly;
 
-  @Option(names = "--writes", description = "Files can be written there, and removed.")
+  @Option(names = "--writes", description = "Allows writing and deleting files.")
   private boolean writes;
 
   @Option(
       names = "--cache-dir",
       paramLabel = "DIR",
       description =
-          "Keeps there what was read, up to --cache-gb; default: cache_dir of kintsugi.toml, else"
-              + " nothing is kept.")
+          "Directory for cached content; default: cache_dir in kintsugi.toml, or no cache.")
   private @Nullable Path cacheDir;
 
   @Option(
       names = "--cache-gb",
-      description = "At most so much; default: content_cache_gb of kintsugi.toml, else 10.")
+      description = "Cache size in GB; default: content_cache_gb in kintsugi.toml, or 10.")
   private @Nullable Integer cacheGb;
 
   @Option(
       names = "--refresh",
       defaultValue = "10s",
-      description = "How old a listing may be, such as 10s (the default) or 5m.")
+      description = "How long directory listings are cached; default: 10s.")
   private String refresh = "10s";
 
   @Option(
       names = "--allow-other",
-      description = "Other accounts see it too (user_allow_other in /etc/fuse.conf).")
+      description = "Allows access by other users (needs user_allow_other in /etc/fuse.conf).")
   private boolean othersMaySee;
 
   @Option(
       names = "--s3-url",
-      description = "S3 address of the node (KINTSUGI_S3_URL); default: as the node tells.",
+      description = "S3 address of the node (KINTSUGI_S3_URL); default: discovered through REST.",
       defaultValue = "${env:KINTSUGI_S3_URL}")
   private @Nullable String s3Url;
 
-  /// Made for this mount, and gone with it.
   private @Nullable Path ownCache;
 
   private @Nullable Process started;
   private boolean ending;
 
-  /// Without a `..` or a link on the way, as far as it can be looked at.
   static Path plain(Path directory) {
     try {
       return directory.toRealPath();
     } catch (IOException e) {
-      // A mount whose program has died cannot be looked at.
+      // A mount whose FUSE process has died cannot be resolved.
       return directory.toAbsolutePath().normalize();
     }
   }
@@ -109,10 +105,10 @@ public final class MountCommand implements Callable<Integer> {
   @Override
   public Integer call() {
     if (readOnly && writes) {
-      throw new CliException("USAGE", "--read-only and --writes exclude each other");
+      throw new CliException("USAGE", "--read-only and --writes are mutually exclusive");
     }
     if (!refresh.matches("[1-9]\\d{0,6}(ms|s|m|h)")) {
-      throw new CliException("USAGE", "--refresh looks like 10s or 5m, not '" + refresh + "'");
+      throw new CliException("USAGE", "invalid --refresh '" + refresh + "'; expected a duration such as 10s or 5m");
     }
     FuseTools.require();
     var settings = ClientConfig.read(System.getenv());
@@ -141,25 +137,25 @@ public final class MountCommand implements Callable<Integer> {
   private Path place(ClientConfig settings) {
     var named = directory == null ? settings.mountPoint() : directory;
     if (named == null) {
-      throw new CliException("USAGE", "name the directory, or mount_point in kintsugi.toml");
+      throw new CliException("USAGE", "specify a directory, or set mount_point in kintsugi.toml");
     }
     var place = plain(named);
     ActiveMounts.at(place)
         .ifPresent(mount -> {
-          var hint = mount.isOurs() ? "; 'kintsugi unmount " + place + "' takes it away" : "";
+          var hint = mount.isOurs() ? "; run 'kintsugi unmount " + place + "' first" : "";
           throw new CliException("USAGE", mount.source() + " is mounted at " + place + hint);
         });
     try (var content = Files.list(place)) {
       if (content.findAny().isPresent()) {
         throw new CliException(
-            "USAGE", place + " is not empty: what is there would be out of sight; choose another");
+            "USAGE", place + " is not empty and mounting would hide its content; choose another directory");
       }
     } catch (NoSuchFileException e) {
-      throw new CliException("USAGE", "there is no directory " + place + "; make it first", e);
+      throw new CliException("USAGE", "directory " + place + " does not exist; create it first", e);
     } catch (NotDirectoryException e) {
       throw new CliException("USAGE", place + " is not a directory", e);
     } catch (IOException e) {
-      throw new CliException("USAGE", place + " cannot be looked at: " + e.getMessage(), e);
+      throw new CliException("USAGE", "cannot list " + place + ": " + e.getMessage(), e);
     }
     return place;
   }
@@ -172,10 +168,10 @@ public final class MountCommand implements Callable<Integer> {
     if (tree == null) {
       throw new CliException(
           "NOT_FOUND",
-          "there is no bucket " + bucket + "; 'kintsugi buckets' and 'kintsugi trees' list them");
+          "bucket " + bucket + " not found; see 'kintsugi buckets' and 'kintsugi trees'");
     }
     if (writes && !tree.path("writes").asBoolean()) {
-      throw new CliException("USAGE", "the federated bucket " + bucket + " takes no writes");
+      throw new CliException("USAGE", "the federated bucket " + bucket + " is read-only");
     }
   }
 
@@ -190,7 +186,7 @@ public final class MountCommand implements Callable<Integer> {
     }
   }
 
-  /// Where the node says that its S3 edge is, on the host that its REST edge was found on.
+  /// Defaults to the REST host and the S3 port that the node reports.
   private URI endpoint(AdminApiClient api) {
     var given = s3Url;
     if (given != null && !given.isEmpty()) {
@@ -210,12 +206,12 @@ public final class MountCommand implements Callable<Integer> {
       return null;
     }
     try {
-      // A file may be written anywhere in; it is stored once it is closed.
+      // Random-access writes need a local cache; a file is uploaded when it is closed.
       var made = Files.createTempDirectory("kintsugi-mount-");
       ownCache = made;
       return made;
     } catch (IOException e) {
-      throw new CliException("AMISS", "cannot make a directory: " + e.getMessage(), e);
+      throw new CliException("AMISS", "cannot create a cache directory: " + e.getMessage(), e);
     }
   }
 
@@ -227,17 +223,17 @@ public final class MountCommand implements Callable<Integer> {
       long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(START_MILLIS);
       while (ActiveMounts.at(place).isEmpty()) {
         if (process.waitFor(LOOK_MILLIS, TimeUnit.MILLISECONDS)) {
-          throw new CliException("AMISS", "rclone ended with " + process.exitValue());
+          throw new CliException("AMISS", "rclone exited with code " + process.exitValue());
         }
         if (System.nanoTime() > end) {
-          throw new CliException("AMISS", "nothing is mounted after " + START_MILLIS + " ms");
+          throw new CliException("AMISS", "mounting timed out after " + START_MILLIS + " ms");
         }
       }
       var how = writes ? "with writes" : "read-only";
       root.out().println("mounted %s at %s, %s; Ctrl-C unmounts".formatted(bucket, place, how));
       int code = process.waitFor();
       if (code != 0) {
-        throw new CliException("AMISS", "rclone ended with " + code);
+        throw new CliException("AMISS", "rclone exited with code " + code);
       }
       return KintsugiCli.DONE;
     } catch (InterruptedException e) {
@@ -246,7 +242,7 @@ public final class MountCommand implements Callable<Integer> {
     }
   }
 
-  /// Once this command is told to end, nothing is started any more.
+  /// Synchronized with the shutdown hook, so that rclone cannot start after it has run.
   private synchronized Process start(RcloneOptions rclone) {
     if (ending) {
       throw new CliException("INTERRUPTED", "interrupted");
@@ -272,9 +268,8 @@ public final class MountCommand implements Callable<Integer> {
     return started;
   }
 
-  /// Whichever way this ends, nothing stays mounted. What was written and closed is stored first:
-  /// once the kernel has let go of the directory, rclone ends when it has nothing more to do. Where
-  /// the directory is in use, that is not waited for.
+  /// Shutdown hook. Unmounts first and lets rclone finish uploading closed files. If the mount is
+  /// busy, stops rclone and unmounts lazily instead.
   private void end(KintsugiCli root, Path place) {
     var process = begunBeforeTheEnd();
     if (process != null) {
@@ -294,7 +289,7 @@ public final class MountCommand implements Callable<Integer> {
         process.waitFor(STOP_SECONDS, TimeUnit.SECONDS);
       }
     } catch (IOException e) {
-      root.err().println("kintsugi: rclone cannot be told to end: " + e.getMessage());
+      root.err().println("kintsugi: cannot stop rclone: " + e.getMessage());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -310,7 +305,7 @@ public final class MountCommand implements Callable<Integer> {
     return ActiveMounts.at(place).filter(ActiveMounts.Mount::isOurs).isPresent();
   }
 
-  /// What could not be stored is not thrown away.
+  /// Keeps the cache if it contains files that were not uploaded.
   private void remove(KintsugiCli root, RcloneCache cache) {
     try {
       var unstored = cache.unstored();
@@ -327,7 +322,7 @@ public final class MountCommand implements Callable<Integer> {
                   + " with --writes --cache-dir "
                   + cache.directory());
     } catch (IOException | UncheckedIOException e) {
-      root.err().println("kintsugi: see to " + cache.directory() + ": " + e.getMessage());
+      root.err().println("kintsugi: cannot clean up " + cache.directory() + ": " + e.getMessage());
     }
   }
 }

@@ -8,15 +8,15 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 
-/// Where rclone keeps files of a mount: their bytes, and beside them what it knows of each.
+/// Inspects and deletes an rclone VFS cache directory.
 record RcloneCache(Path directory) {
   private static final String NOTES = "vfsMeta";
   private static final String DIRTY = "Dirty";
 
-  /// Remote and bucket come before the path of a file.
+  /// Cache paths start with the remote name and the bucket.
   private static final int BEFORE_PATH = 2;
 
-  /// Paths of files that were written and are not in the bucket.
+  /// Returns the paths of files that were written but not uploaded.
   List<String> unstored() throws IOException {
     var notes = directory.resolve(NOTES);
     var found = new ArrayList<String>();

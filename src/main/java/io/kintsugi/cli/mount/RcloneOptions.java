@@ -9,11 +9,11 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// How rclone is told to give a bucket as a directory. No key stands among the words of the
-/// command, which everybody on the machine can read.
+/// Builds the command line and environment for `rclone mount`. Credentials go into the environment,
+/// because other users can read command lines.
 ///
-/// @param refresh how old a listing may be, such as `10s`
-/// @param cacheDir keeps what was read, or what is being written; null: nothing is kept
+/// @param refresh how long directory listings are cached, such as `10s`
+/// @param cacheDir the content cache, or null for none
 record RcloneOptions(
     URI endpoint,
     String accessKey,
@@ -27,9 +27,8 @@ record RcloneOptions(
     int cacheGb) {
   static final String REMOTE = "kintsugi";
 
-  /// Runs rclone for as long as the pipe from the one who started it is open: that ends however its
-  /// owner does. Then rclone is told to end in order, and killed if it does not. What is mounted
-  /// still once it has ended, because somebody was in there, answers nobody and is taken away.
+  /// Runs rclone until stdin closes, which also happens if the parent is killed. Then sends
+  /// SIGTERM, followed by SIGKILL, and lazily unmounts a dead mount that is left behind.
   private static final String KEEPER =
       """
       exec 3<&0
@@ -47,16 +46,15 @@ record RcloneOptions(
 
   List<String> command() {
     var words = new ArrayList<String>();
-    // A session of its own: Ctrl-C is not for it, but for who takes the mount away in order.
+    // A separate session keeps Ctrl-C from reaching rclone before the orderly unmount.
     words.addAll(List.of("setsid", "sh", "-c", KEEPER, directory.toString()));
     words.addAll(List.of("rclone", "mount", REMOTE + ":" + bucket, directory.toString()));
-    // By this the kernel's list of mounts tells ours; rclone would add a hash of its settings.
+    // Identifies the mount in the mount table. By default rclone appends a configuration hash.
     words.addAll(List.of("--devname", REMOTE + ":" + bucket));
-    // Times are those of the files. Those that rclone keeps as metadata cost a question for each
-    // file, and a copy of its bytes whenever one is set.
+    // rclone's own timestamps would cost a request per file and an object copy per update.
     words.add("--use-server-modtime");
     words.addAll(List.of("--dir-cache-time", refresh, "--attr-timeout", "1s"));
-    // The node fails over by itself; this is for a node that is started anew.
+    // The node handles origin failover; these retries cover a node restart.
     words.addAll(List.of("--low-level-retries", "10", "--contimeout", "5s", "--timeout", "60s"));
     words.addAll(List.of("--vfs-cache-mode", cacheMode()));
     if (cacheDir != null) {
@@ -64,7 +62,7 @@ record RcloneOptions(
       words.addAll(List.of("--vfs-cache-max-size", cacheGb + "G"));
     }
     if (writes) {
-      // A file is stored as soon as it is closed.
+      // Upload a file as soon as it is closed.
       words.addAll(List.of("--vfs-write-back", "0s"));
     } else {
       words.add("--read-only");
@@ -82,10 +80,9 @@ record RcloneOptions(
     return cacheDir == null ? "off" : "full";
   }
 
-  /// What is to be in its environment, beside what any program needs.
   Map<String, String> environment() {
     var variables = new TreeMap<String, String>();
-    // No file of settings takes part.
+    // Ignore the user's rclone configuration.
     variables.put("RCLONE_CONFIG", "/dev/null");
     variables.put(PREFIX + "TYPE", "s3");
     variables.put(PREFIX + "PROVIDER", "Other");
@@ -99,7 +96,7 @@ record RcloneOptions(
     return variables;
   }
 
-  /// Whether a variable of the caller is about other storage than this.
+  /// Returns whether an inherited environment variable could override these settings.
   static boolean isForeign(String variable) {
     return variable.startsWith("RCLONE_") || variable.startsWith("AWS_");
   }

@@ -12,11 +12,11 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/// Takes a directory away that `mount` gave, from any terminal and whatever became of that.
+/// `kintsugi unmount`: unmounts a bucket, even if the `mount` process has died.
 @Command(
     name = "unmount",
     mixinStandardHelpOptions = true,
-    description = "Takes away a directory that 'mount' gave.")
+    description = "Unmounts a mounted bucket.")
 public final class UnmountCommand implements Callable<Integer> {
   @Spec private @Nullable CommandSpec spec;
 
@@ -25,7 +25,7 @@ public final class UnmountCommand implements Callable<Integer> {
 
   @Option(
       names = "--lazy",
-      description = "Also while somebody uses it: it goes once the last one is done.")
+      description = "Detaches the mount even if it is in use.")
   private boolean lazy;
 
   @Override
@@ -38,7 +38,7 @@ public final class UnmountCommand implements Callable<Integer> {
     var said = FuseTools.unmount(place, lazy);
     if (!said.isEmpty()) {
       throw new CliException(
-          "AMISS", said + (lazy ? "" : "; if it is in use, try again, or say --lazy"));
+          "AMISS", said + (lazy ? "" : "; if it is in use, retry later or use --lazy"));
     }
     KintsugiCli.of(Objects.requireNonNull(spec)).out().println("unmounted " + place);
     return KintsugiCli.DONE;

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// The `mount` and `unmount` commands, which expose a bucket as a directory through rclone.
 @NullMarked
 package io.kintsugi.cli.mount;
 

@@ -7,11 +7,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/// Follows an origin until it is empty.
+/// Polls an origin's drain and shows a progress bar.
 public final class DrainProgressPoller {
   private DrainProgressPoller() {}
 
-  /// The last state of a drain; it is paused, called off, or done.
+  /// Returns the drain's state once it is finished, paused or cancelled.
   public static JsonNode drained(KintsugiCli root, String path) {
     var bar = new ProgressBar(root.json() ? root.err() : root.out(), "drain");
     while (true) {
@@ -22,7 +22,7 @@ public final class DrainProgressPoller {
       bar.show(
           left < 0 ? 0 : left + moved == 0 ? 1 : (double) moved / (left + moved),
           left < 0
-              ? "%s, %d segments moved, the rest is being counted".formatted(word, moved)
+              ? "%s, %d segments moved, counting the remainder".formatted(word, moved)
               : "%s, %d segments and %s left"
                   .formatted(word, left, UnitFormat.bytes(state.path("bytes_left").asLong())));
       if (!word.equals("running")) {
@@ -33,7 +33,6 @@ public final class DrainProgressPoller {
     }
   }
 
-  /// A credential is never an argument: others can read those.
   public static String secret(Path file) {
     try {
       return Files.readString(file).strip();

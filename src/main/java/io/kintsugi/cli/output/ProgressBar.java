@@ -5,8 +5,7 @@ import java.io.PrintStream;
 import java.util.Locale;
 import java.util.Optional;
 
-/// One line that shows how far something is: drawn over itself on a terminal, else a new line for
-/// every tenth done.
+/// A progress bar that redraws in place on a terminal and otherwise prints a line every 10%.
 public final class ProgressBar {
   private static final int WIDTH = 30;
   private static final int LINE_WIDTH = 100;
@@ -55,7 +54,6 @@ public final class ProgressBar {
     lastLine = line;
   }
 
-  /// Ends the line.
   public synchronized void end() {
     if (terminal && !lastLine.isEmpty()) {
       out.println();

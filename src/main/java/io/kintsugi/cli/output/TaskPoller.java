@@ -6,7 +6,7 @@ import io.kintsugi.cli.CliException;
 import java.io.PrintStream;
 import java.util.Set;
 
-/// Looks at a task again and again until it has ended.
+/// Polls a scan or heal and shows a progress bar.
 public final class TaskPoller {
   private static final long PAUSE_MILLIS = 500;
   private static final Set<String> ENDS =
@@ -23,7 +23,7 @@ public final class TaskPoller {
     }
   }
 
-  /// The last state of a scan or heal.
+  /// Returns the task's final status.
   public static JsonNode task(
       AdminApiClient api, PrintStream out, String kind, String id, String label) {
     var bar = new ProgressBar(out, label);

@@ -5,10 +5,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/// Rows under headings, columns as wide as they must be. What steers a terminal is not passed on to
-/// it: cells may hold names that anybody gave.
+/// Prints a table with aligned columns. Control characters are replaced, because cells may contain
+/// untrusted names.
 public final class TextTable {
-  /// A longer cell moves what stands behind it, and no other row.
+  /// A longer cell overflows without widening its column.
   private static final int WIDEST = 80;
 
   private final List<List<String>> rows = new ArrayList<>();

@@ -3,11 +3,11 @@ package io.kintsugi.cli.output;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.PrintStream;
 
-/// How a federated bucket was verified, as a person reads it.
+/// Prints the verification, corruption and mirroring status of a federated bucket.
 public final class TreeVerificationPrinter {
   private TreeVerificationPrinter() {}
 
-  /// Whether it came to its end and read every file.
+  /// Returns whether verification finished and could read every file.
   public static boolean isWhole(JsonNode care) {
     var verification = care.path("verification");
     return verification.path("status").asText().equals("completed")
@@ -15,7 +15,7 @@ public final class TreeVerificationPrinter {
   }
 
   public static String line(JsonNode verification) {
-    return "%s, %d files, %s, %d unread, %d rotten"
+    return "%s, %d files, %s, %d unreadable, %d corrupt"
         .formatted(
             verification.path("status").asText(),
             verification.path("files").asLong(),
@@ -33,11 +33,11 @@ public final class TreeVerificationPrinter {
     for (var source : verification.path("sources")) {
       if (source.hasNonNull("error")) {
         out.printf(
-            "  waits for %s: %s%n", source.path("origin").asText(), source.path("error").asText());
+            "  waiting for %s: %s%n", source.path("origin").asText(), source.path("error").asText());
       }
       for (var one : source.path("unread_paths")) {
         out.printf(
-            "  not read on %s: %s: %s%n",
+            "  unreadable on %s: %s: %s%n",
             source.path("origin").asText(), one.path("path").asText(), one.path("reason").asText());
       }
     }
@@ -57,7 +57,7 @@ public final class TreeVerificationPrinter {
     var pass = care.path("mirroring");
     if (pass.isObject()) {
       out.printf(
-          "mirroring %s: %d keys, %d copies made, %s sent for %s, %d left%s%n",
+          "mirroring %s: %d keys, %d replicas synced, %s sent for %s, %d failed%s%n",
           pass.path("status").asText(),
           pass.path("keys").asLong(),
           pass.path("copies_made").asLong(),

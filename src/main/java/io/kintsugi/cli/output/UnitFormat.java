@@ -3,7 +3,7 @@ package io.kintsugi.cli.output;
 import java.time.Duration;
 import java.util.Locale;
 
-/// Figures for people: sizes in powers of ten, times in seconds.
+/// Formats sizes, durations and throughput in decimal units.
 public final class UnitFormat {
   private static final String[] SIZES = {"B", "kB", "MB", "GB", "TB", "PB"};
   private static final double STEP = 1000;
@@ -25,7 +25,6 @@ public final class UnitFormat {
     return String.format(Locale.ROOT, "%.1f s", time.toNanos() / NANOS);
   }
 
-  /// Bytes over time as GB/s.
   public static String rate(long bytes, Duration time) {
     double seconds = Math.max(time.toNanos(), 1) / NANOS;
     return String.format(Locale.ROOT, "%.3f GB/s", bytes / seconds / NANOS);

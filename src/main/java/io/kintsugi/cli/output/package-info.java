@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Terminal output for CLI commands: tables, progress bars and unit formatting.
 @NullMarked
 package io.kintsugi.cli.output;
 

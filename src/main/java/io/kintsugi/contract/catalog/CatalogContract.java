@@ -11,9 +11,12 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// What the catalog knows and changes: buckets, objects, write sessions, listings. Every change is
-/// one transaction that also writes a row `change(seq, kind, body)`, and is idempotent by an id in
-/// its question.
+/// Catalog RPCs for buckets, objects, listings and write sessions.
+///
+/// Each mutation is one transaction that also appends to the change log. Every catalog RPC can fail
+/// with INVALID_REQUEST (malformed input), UNAVAILABLE (the database is down or the catalog is
+/// fenced) or TIMEOUT (the outcome is unknown). Other failures are documented on the request
+/// records.
 public final class CatalogContract {
   public static final RpcMethod<CreateBucket, Bucket> CREATE_BUCKET =
       new RpcMethod<>("catalog.call.create-bucket.v1", CreateBucket.class, Bucket.class);
@@ -49,18 +52,19 @@ public final class CatalogContract {
   public static final RpcMethod<ListVersions, VersionPage> LIST_VERSIONS =
       new RpcMethod<>("catalog.call.list-versions.v1", ListVersions.class, VersionPage.class);
 
-  /// Counting the rows of many millions of shards takes its time.
+  /// Has a long timeout because it aggregates over all shard locations.
   public static final RpcMethod<GetStanding, Standing> GET_STANDING =
       new RpcMethod<>("catalog.call.get-standing.v1", GetStanding.class, Standing.class, 60_000);
 
-  /// A bucket and how its objects are kept.
+  /// A bucket and its storage settings.
   ///
-  /// @param bucketClass critical, important or standard
-  /// @param strategy one of the seven placement strategies, such as RoundRobin
-  /// @param onShortage `degrade` (write with fewer data shards) or `refuse`
-  /// @param warning what a person should know of this layout, such as "1+0 survives no loss"
-  /// @param version counts its changes; the REST ETag
-  /// @param versioning `Enabled`, `Suspended`, or null as long as nobody has set it
+  /// @param bucketClass `critical`, `important` or `standard`; determines the heal priority
+  /// @param strategy the placement strategy, such as RoundRobin
+  /// @param onShortage what a write does when too few origins are available: `degrade` (use fewer
+  ///     data shards) or `refuse`
+  /// @param warning a message for operators if the layout has no redundancy
+  /// @param version incremented by each update; used as the REST ETag
+  /// @param versioning `Enabled`, `Suspended`, or null if it was never configured
   public record Bucket(
       String name,
       ErasureLayout layout,
@@ -84,11 +88,11 @@ public final class CatalogContract {
     }
   }
 
-  /// A bucket to be.
+  /// Creates a bucket. Fails with CONFLICT (`what=bucket`) if the name is taken.
   ///
-  /// @param layout null: by the number of origins (1: 1+0, 2: 1+1, 3: 2+1, 4: 2+2, 5: 3+2, 6 and 7:
-  ///   4+2, from 8: 6+2)
-  /// @param region as a client gave it; kept for GetBucketLocation only
+  /// @param layout null selects the default for the number of origins (1: 1+0, 2: 1+1, 3: 2+1, 4:
+  ///     2+2, 5: 3+2, 6 and 7: 4+2, 8 or more: 6+2)
+  /// @param region the region sent by the client; stored only for GetBucketLocation
   public record CreateBucket(
       String name,
       @Nullable ErasureLayout layout,
@@ -105,9 +109,10 @@ public final class CatalogContract {
     }
   }
 
-  /// Null fields stay as they are. A new layout holds for objects written from then on.
+  /// Updates the non-null settings of a bucket. A new layout applies to subsequent writes. Fails
+  /// with NOT_FOUND (`what=bucket`) or PRECONDITION_FAILED.
   ///
-  /// @param ifVersion the version the caller saw, or null for any
+  /// @param ifVersion the expected version, or null to update unconditionally
   /// @param versioning `Enabled` or `Suspended`
   public record ChangeBucket(
       String name,
@@ -128,39 +133,42 @@ public final class CatalogContract {
     }
   }
 
-  /// Refused with CONFLICT (`what=bucket-not-empty`) while it holds objects, any version or delete
-  /// marker. Multipart uploads that are open are aborted with it.
+  /// Deletes a bucket and aborts its open multipart uploads. Fails with CONFLICT
+  /// (`what=bucket-not-empty`) if it contains any version or delete marker.
   public record DeleteBucket(String name) {}
 
-  /// Asks for a right to write.
+  /// Opens a write session.
   ///
-  /// @param holder node and feature
-  /// @param life names the life of the holder's process, and is drawn anew for each: sessions that
-  ///   were opened under earlier lives of the same holder are closed, and what they had claimed is
-  ///   given back at once. Null: they are left to their leases
+  /// @param holder the node and feature that will write
+  /// @param processInstanceId a random id chosen at process start. Sessions of the holder's earlier
+  ///     processes are closed and their heal claims released. If null, those sessions are left to
+  ///     expire.
   public record OpenSession(String holder, @Nullable String life) {
     public OpenSession(String holder) {
       this(holder, null);
     }
   }
 
-  /// A right to write for one process life. Write ids and attempt ids are session id + counter.
+  /// A lease that allows one process to commit writes. Write ids and attempt ids consist of the
+  /// session id and a counter.
   ///
-  /// @param sessionId 16 hex digits, drawn at random, unique for ever
-  /// @param leaseMillis how long it lives without being renewed
+  /// @param sessionId 16 random hex digits, never reused
+  /// @param leaseMillis how long the session stays valid without renewal
   public record Session(String sessionId, long leaseMillis) {}
 
-  /// Lengthens a lease.
+  /// Extends a session's lease. Fails with CONFLICT (`what=session`) if it is closed or has
+  /// expired.
   ///
-  /// @param lowWater no commit with a lower counter will ever be asked for again
+  /// @param lowWatermark the caller will never again commit an id with a lower counter
   public record RenewSession(String sessionId, long lowWater) {}
 
   public record CloseSession(String sessionId) {}
 
   /// Makes a written object visible. Idempotent by `versionId`. Fails with PRECONDITION_FAILED,
-  /// NOT_FOUND (`what=bucket`), or CONFLICT (`what=session`: closed, or below low water).
+  /// NOT_FOUND (`what=bucket`), or CONFLICT (`what=session`) if the session is closed or the write
+  /// is below its low watermark.
   ///
-  /// @param versionId 32 hex digits: the write id of its first segment
+  /// @param versionId 32 hex digits; equals the write id of the first segment
   public record CommitObject(
       String sessionId,
       String bucket,
@@ -174,9 +182,9 @@ public final class CatalogContract {
     }
   }
 
-  /// A change that everybody sees now.
+  /// A committed version, now visible to all readers.
   ///
-  /// @param seq place in the order of all changes
+  /// @param seq the sequence number of the commit in the change log
   /// @param publicId see [ObjectHead]
   public record Committed(String versionId, long seq, ObjectInfo info, @Nullable String publicId) {
     public Committed(String versionId, long seq, ObjectInfo info) {
@@ -184,7 +192,8 @@ public final class CatalogContract {
     }
   }
 
-  /// At most 1000 keys, in one transaction.
+  /// Deletes up to 1000 keys in one transaction. Not idempotent: a retry may delete a newer object.
+  /// Fails with NOT_FOUND (`what=bucket`).
   public record DeleteObjects(String bucket, List<DeleteKey> keys) {
     public DeleteObjects {
       keys = List.copyOf(keys);
@@ -193,9 +202,10 @@ public final class CatalogContract {
 
   /// One key to delete.
   ///
-  /// @param versionId the version to remove for good, `null` as a text included; null: the current
-  ///   one, which dies where the bucket keeps no versions, and else gives way to a delete marker
-  /// @param condition of the named version; of the current one where none is named
+  /// @param versionId the version to delete permanently, which may be the string `"null"`. If
+  ///     absent, an unversioned bucket deletes the current version and a versioned bucket adds a
+  ///     delete marker.
+  /// @param condition evaluated against the given version, or else the current one
   public record DeleteKey(String key, @Nullable String versionId, WritePrecondition condition) {}
 
   public record Deleted(List<DeletedKey> keys) {
@@ -204,12 +214,12 @@ public final class CatalogContract {
     }
   }
 
-  /// What became of one key.
+  /// The result of deleting one key.
   ///
   /// @param existed false if there was nothing to delete, which is not an error
-  /// @param failedCode null if deleted; else the name of a failure code
-  /// @param versionId as it was named, or null
-  /// @param markerId the delete marker that was set, or the one that was removed; else null
+  /// @param failedCode the name of a failure code, or null on success
+  /// @param versionId the version id from the request
+  /// @param markerId the delete marker that was added or removed, if any
   public record DeletedKey(
       String key,
       boolean existed,
@@ -221,13 +231,13 @@ public final class CatalogContract {
     }
   }
 
-  /// Names one version of an object. Fails with NOT_FOUND and `what` = bucket, key (then `marker`
-  /// is the id of the delete marker that stands for it, if there is one), version, or
-  /// delete-marker: the version that was named is one (`marker` its id, `created` its time).
+  /// Looks up an object version with its segments. Fails with NOT_FOUND, where `what` is `bucket`,
+  /// `key`, `version` or `delete-marker`. If the lookup hits a delete marker, the details `marker`
+  /// and `created` contain its id and creation time.
   ///
-  /// @param versionId null: the current version; `null` as a text: the one that was written while
-  ///   the bucket kept no versions
-  /// @param wanted null: all of it
+  /// @param versionId null for the current version; the string `"null"` for the version written
+  ///     while versioning was off
+  /// @param range null for the entire object
   public record FindObject(
       String bucket, String key, @Nullable String versionId, @Nullable Wanted wanted) {
     public FindObject(String bucket, String key, @Nullable String versionId) {
@@ -235,10 +245,10 @@ public final class CatalogContract {
     }
   }
 
-  /// Bytes of an object, as a reader names them. Segments that hold none of them may be left out.
+  /// The byte range of a read, with inclusive bounds. Segments outside it may be omitted.
   public record Wanted(@Nullable Long first, @Nullable Long last, @Nullable Long suffixBytes) {}
 
-  /// Everything needed to read an object.
+  /// The metadata and shard locations needed to read an object.
   ///
   /// @param publicId see [ObjectHead]
   public record ObjectEntry(
@@ -258,14 +268,14 @@ public final class CatalogContract {
     }
   }
 
-  /// Fails like [FindObject].
+  /// Looks up the metadata of an object version. Fails like [FindObject].
   public record HeadObject(String bucket, String key, @Nullable String versionId) {}
 
-  /// What is known of an object without its segments.
+  /// The metadata of an object version, without its segments.
   ///
-  /// @param partSizes sizes of the parts of a multipart object, else empty
-  /// @param publicId what clients call this version: its id, or `null` as a text if it was written
-  ///   while the bucket kept no versions; null if the bucket never kept any
+  /// @param partSizes the part sizes in bytes of a multipart object, otherwise empty
+  /// @param publicId the version id shown to S3 clients: the string `"null"` if the version was
+  ///     written while versioning was off, and absent if versioning was never configured
   public record ObjectHead(
       String bucket,
       String key,
@@ -278,16 +288,14 @@ public final class CatalogContract {
     }
   }
 
-  /// Keys sort by their UTF-8 bytes.
+  /// Lists keys in UTF-8 byte order. Fails with NOT_FOUND (`what=bucket`).
   ///
-  /// @param after start behind this key or common prefix; null: from the beginning
-  /// @param max 0 to 1000 keys and common prefixes together
+  /// @param after the key or common prefix to continue after; null for the first page
+  /// @param max the limit on keys plus common prefixes, 0 to 1000
   public record ListObjects(
       String bucket, String prefix, @Nullable String delimiter, @Nullable String after, int max) {}
 
-  /// One page of a listing.
-  ///
-  /// @param nextAfter what to pass as `after` for the next page; null if this was the last
+  /// One page of a listing. `nextAfter` is the cursor for the next page, or null on the last page.
   public record ObjectPage(
       List<ListedObject> objects, List<String> commonPrefixes, @Nullable String nextAfter) {
     public ObjectPage {
@@ -299,17 +307,17 @@ public final class CatalogContract {
   public record ListedObject(
       String key, String versionId, long sizeBytes, String etag, Instant created) {}
 
-  /// Asks how many keys have a current version.
+  /// Counts the keys whose current version is not a delete marker.
   public record CountObjects(String bucket) {}
 
   public record ObjectCount(long objects) {}
 
-  /// Asks for all versions and delete markers: by key, the newest of each key first.
+  /// Lists versions and delete markers by key, newest first within a key.
   ///
-  /// @param afterKey start behind all of this key, or behind this common prefix; null: from the
-  ///   beginning
-  /// @param afterVersion start behind this version of `afterKey`, whether or not it still exists
-  /// @param max 0 to 1000 versions and common prefixes together
+  /// @param afterKey the key or common prefix to continue after; null for the first page
+  /// @param afterVersion the version of `afterKey` to continue after, which may have been deleted;
+  ///     null skips the entire key
+  /// @param max the limit on versions plus common prefixes, 0 to 1000
   public record ListVersions(
       String bucket,
       String prefix,
@@ -320,8 +328,8 @@ public final class CatalogContract {
 
   /// One page of versions.
   ///
-  /// @param nextKey what to pass as `afterKey` for the next page; null if this was the last
-  /// @param nextVersion what to pass as `afterVersion`
+  /// @param nextKey the `afterKey` for the next page, or null on the last page
+  /// @param nextVersion the `afterVersion` for the next page
   public record VersionPage(
       List<ListedVersion> versions,
       List<String> commonPrefixes,
@@ -335,9 +343,8 @@ public final class CatalogContract {
 
   /// A version or delete marker.
   ///
-  /// @param publicId its id, or `null` as a text if it was written while the bucket kept no
-  ///   versions
-  /// @param latest it is the current one of its key
+  /// @param publicId see [ObjectHead]
+  /// @param latest whether this is the current version of its key
   public record ListedVersion(
       String key,
       String publicId,
@@ -347,7 +354,7 @@ public final class CatalogContract {
       String etag,
       Instant created) {}
 
-  /// How safe each bucket is, as far as the catalog knows. Every version counts as an object.
+  /// Reports the remaining redundancy of each bucket. Every version counts as an object.
   public record GetStanding() {}
 
   public record Standing(List<BucketStanding> buckets, long objects, long bytes, Instant at) {
@@ -356,14 +363,15 @@ public final class CatalogContract {
     }
   }
 
-  /// How safe one bucket is.
+  /// The remaining redundancy of one bucket.
   ///
-  /// @param survivesLosses how many further losses its weakest object survives now; negative if
-  ///   something cannot be read now
-  /// @param objectsBySpare number of objects by further losses survived; key as text, `-1` = lost
-  /// @param oldestVerified null if something in it was never verified
-  /// @param unreachableOrigins origins that do not answer now and should hold shards of it; whether
-  ///   those are sound is unknown, so none of them is counted on
+  /// @param survivesLosses how many more losses the weakest object tolerates; negative if an object
+  ///     is unreadable
+  /// @param objectsByRedundancy object counts by the number of losses tolerated; the key `-1` means
+  ///     unreadable
+  /// @param oldestVerified null if some data has never been verified
+  /// @param unreachableOrigins unreachable origins with shards of this bucket; those shards do not
+  ///     count as redundancy
   public record BucketStanding(
       String bucket,
       ErasureLayout layout,

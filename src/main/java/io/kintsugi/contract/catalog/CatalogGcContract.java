@@ -6,9 +6,11 @@ import io.kintsugi.core.bus.RpcMethod;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What the catalog knows of bytes that nobody needs any more. Each judgement is made in one
-/// statement, on PostgreSQL's clock, and lasts: nothing can come to point to what is handed out
-/// here.
+/// Catalog RPCs for garbage collection: garbage shards, orphans, pack compaction and safe mode.
+///
+/// Each deletion decision is made in one statement on PostgreSQL's clock and is final: no new
+/// reference to the returned data can be committed. Requests with an `epoch` fail with CONFLICT
+/// (`what=lease`) unless it is the epoch of the current GC lease.
 public final class CatalogGcContract {
   public static final RpcMethod<HoldCollection, CollectionHeld> HOLD_COLLECTION =
       new RpcMethod<>(
@@ -42,35 +44,31 @@ public final class CatalogGcContract {
   public static final RpcMethod<SetBrake, EmptyResponse> SET_BRAKE =
       new RpcMethod<>("catalog.call.set-brake.v1", SetBrake.class, EmptyResponse.class);
 
-  /// Asks for the right to collect, which one has at a time; asked again before it ends, it is
-  /// renewed.
+  /// Acquires or renews the exclusive GC lease.
   ///
-  /// @param release gives it back instead
+  /// @param release releases the lease instead
   public record HoldCollection(String holder, boolean release) {}
 
-  /// Whether the asker may collect.
+  /// The result of [AcquireGcLease].
   ///
-  /// @param epoch to be told with whatever is asked under it
-  /// @param holder who has the right; null: nobody
+  /// @param epoch the fencing token to send with requests made under the lease
+  /// @param holder the current holder, or null if there is none
   public record CollectionHeld(
       boolean held, long epoch, long leaseMillis, @Nullable String holder) {}
 
-  /// Turns the location rows of segments that died longer ago than the grace into remnants, and
-  /// drops remnants of origins that were removed or replaced, and rows that hold no bytes.
+  /// Converts the locations of segments that have been dead for the grace period into garbage
+  /// shards. Also purges tombstones, old task history and garbage shards of removed or replaced
+  /// origins.
   ///
-  /// @param epoch under which the asker holds the collection
-  /// @param max segments at once, 1 to 1000
+  /// @param max the number of segments, 1 to 1000
   public record RetireSegments(long epoch, int max) {}
 
-  /// How many were retired.
-  ///
-  /// @param more ask again
+  /// The number of retired segments. If `more` is set, the caller should repeat the request.
   public record SegmentsRetired(long segments, boolean more) {}
 
-  /// Remnants of one origin that are due, oldest first.
+  /// Lists the garbage shards of an origin whose grace period has passed, oldest first.
   ///
-  /// @param epoch under which the asker holds the collection
-  /// @param skip how many of them to pass over, because they could not be removed just now
+  /// @param skip the number of leading shards to skip because their deletion failed
   /// @param max 1 to 1000
   public record ListRemnants(long epoch, String originId, String incarnation, int skip, int max) {}
 
@@ -80,15 +78,13 @@ public final class CatalogGcContract {
     }
   }
 
-  /// A shard that lies on an origin and is nobody's any more.
+  /// A shard that is still stored on an origin but no longer referenced.
   ///
-  /// @param packed it lies in a pack, which goes as a whole one day
+  /// @param packed whether it is in a pack, which can only be deleted as a unit
   public record Remnant(
       String writeId, int shardIndex, String attemptId, boolean packed, long sizeBytes) {}
 
-  /// Says that an origin does not have them any more.
-  ///
-  /// @param freedBytes what that gave back
+  /// Confirms that 1 to 1000 garbage shards were deleted from an origin. Idempotent.
   public record ConfirmGone(
       String originId, String incarnation, List<Remnant> remnants, long freedBytes) {
     public ConfirmGone {
@@ -96,8 +92,7 @@ public final class CatalogGcContract {
     }
   }
 
-  /// Packs that lie on an origin and are not written any more. Those that no row points into are
-  /// noted as unreferenced.
+  /// Reports the sealed packs of an origin. Unreferenced ones become orphan candidates.
   public record NotePacks(String originId, List<PackSeen> packs) {
     public NotePacks {
       packs = List.copyOf(packs);
@@ -106,26 +101,24 @@ public final class CatalogGcContract {
 
   public record PackSeen(String name, long sizeBytes) {}
 
-  /// Names that lie in quarantine. Those that nobody knows of are counted from now on.
+  /// Reports files found in quarantine. The grace period of previously unknown files starts now.
   public record NoteQuarantine(String originId, List<String> names) {
     public NoteQuarantine {
       names = List.copyOf(names);
     }
   }
 
-  /// Asks what is to become of unreferenced names of one origin, by names ascending.
+  /// Decides what to do with a page of an origin's orphan candidates, in name order.
   ///
-  /// @param epoch under which the asker holds the collection
-  /// @param max names to look at, 1 to 1000
+  /// @param max 1 to 1000
   public record JudgeNames(long epoch, String originId, @Nullable String after, int max) {}
 
-  /// What is to become of the names that were looked at; the others stay as they are.
+  /// The actions for one page of orphan candidates. Unlisted files need no action.
   ///
-  /// @param quarantine in no row, and nothing can come to point to them: they were condemned, and
-  ///   whoever was at work then has ended
-  /// @param restore condemned or in quarantine, but a row points to them
-  /// @param remove in quarantine for the grace and still in no row
-  /// @param nextAfter null if this was the last page
+  /// @param quarantine files marked for deletion that no running transaction can still reference
+  /// @param restore files that are marked for deletion or quarantined but are referenced
+  /// @param remove files that are still unreferenced after the grace period in quarantine
+  /// @param nextAfter null on the last page
   public record NamesJudged(
       List<String> quarantine,
       List<String> restore,
@@ -138,12 +131,11 @@ public final class CatalogGcContract {
     }
   }
 
-  /// What became of judged names.
+  /// Records the actions taken for an [OrphanClassification]. A retry counts the deleted files
+  /// twice.
   ///
-  /// @param quarantined lie in quarantine now
-  /// @param forgotten were restored, or are not there any more
-  /// @param freedBytes what removing the latter gave back
-  /// @param freedNames how many of them were removed
+  /// @param resolved files that were restored or no longer exist
+  /// @param deletedFiles how many of the resolved files were deleted
   public record SettleNames(
       String originId,
       List<NameMoved> quarantined,
@@ -158,10 +150,9 @@ public final class CatalogGcContract {
 
   public record NameMoved(String name, long sizeBytes) {}
 
-  /// Asks which packs of one origin hold little that lives, at most 64 of them.
+  /// Finds the packs that are worth compacting among up to 64 sealed packs of an origin.
   ///
-  /// @param packs that are not written any more
-  /// @param livePercent a pack is sparse below this
+  /// @param livePercent a pack is sparse if its live data is below this percentage of its size
   public record FindSparse(
       String originId, String incarnation, List<PackSeen> packs, int livePercent) {
     public FindSparse {
@@ -175,15 +166,15 @@ public final class CatalogGcContract {
     }
   }
 
-  /// A pack of which little lives, but something.
+  /// A pack that is mostly garbage but has at least one live record.
   public record SparsePack(String name, long sizeBytes, long liveBytes, long liveRecords) {}
 
-  /// Points rows from an old pack to verified copies in another one of the same origin: exactly
-  /// those that still point to the old place, of segments that live. Idempotent.
+  /// Updates shard locations from an old pack to verified copies on the same origin. Only locations
+  /// of live segments that still refer to the old pack change. Idempotent. Fails with CONFLICT
+  /// (`what=session`) if the session cannot commit the copies.
   ///
-  /// @param epoch under which the asker holds the collection
-  /// @param sessionId of the new attempts
-  /// @param pack the old one
+  /// @param sessionId the session that wrote the copies
+  /// @param pack the old pack
   public record MoveRecords(
       long epoch,
       String sessionId,
@@ -196,33 +187,31 @@ public final class CatalogGcContract {
     }
   }
 
-  /// One shard that was copied.
-  ///
-  /// @param packed where the copy lies
+  /// A copied shard; `packed` is the location of the copy.
   public record RecordMove(
       String writeId, int shardIndex, String oldAttemptId, String attemptId, PackLocation packed) {}
 
-  /// How many rows point to the copies now.
+  /// The number of locations that now refer to the copies.
   public record RecordsMoved(int moved) {}
 
   public record GetLitter() {}
 
-  /// What is to be collected, and was.
+  /// Statistics on pending and collected garbage.
   ///
-  /// @param deadSegments died, and wait for the grace
-  /// @param graceMillis how long what is dead stays
+  /// @param deadSegments deleted segments that are not retired yet
+  /// @param graceMillis how long deleted data is retained
   public record Litter(List<OriginLitter> origins, long deadSegments, long graceMillis) {
     public Litter {
       origins = List.copyOf(origins);
     }
   }
 
-  /// Of one origin.
+  /// The garbage statistics of one origin.
   ///
-  /// @param orphans in no row for longer than the grace, and not in quarantine yet
-  /// @param names that rows point to; counted only if there are many orphans, in quarantine or not,
-  ///   and up to five times as many as those
-  /// @param braked null: not braked
+  /// @param orphans files unreferenced for longer than the grace period and not yet quarantined
+  /// @param referencedShards counted only if there are over 1000 orphans, including quarantined
+  ///     ones, and capped at five times their number
+  /// @param safeModeReason null unless the origin is in safe mode
   public record OriginLitter(
       String originId,
       long remnants,
@@ -236,27 +225,25 @@ public final class CatalogGcContract {
       long names,
       @Nullable String braked) {}
 
-  /// What a scan found of shards that rows expect: each was read, not only seen.
+  /// Records the results of reading and verifying shards during a scan.
   public record NoteVerdicts(List<Verdict> verdicts) {
     public NoteVerdicts {
       verdicts = List.copyOf(verdicts);
     }
   }
 
-  /// How a number of shards on one origin were found. Whoever met damage without having looked for
-  /// it tells of that alone.
+  /// The verification result for a batch of shards on one origin. Damage found outside a scan is
+  /// recorded as a sample with no intact shards.
   ///
-  /// @param bad corrupt or stale
+  /// @param damaged the number of corrupt or stale shards
   public record Verdict(String originId, int verified, int bad) {}
 
-  /// Asks for the last verdicts on one origin.
   public record ListVerdicts(String originId) {}
 
-  /// The last verdicts on one origin, latest first.
+  /// The recent verification samples of an origin, newest first.
   ///
-  /// @param braked why it is braked; null: it is not
-  /// @param sinceBraked how many of them came after that
-  /// @param names that rows point to there, counted to 1000; 0 if it is not braked
+  /// @param safeModeReason null unless the origin is in safe mode
+  /// @param referencedShards capped at 1000; 0 unless the origin is in safe mode
   public record Verdicts(
       List<Verdict> verdicts, @Nullable String braked, int sinceBraked, long names) {
     public Verdicts {
@@ -264,9 +251,8 @@ public final class CatalogGcContract {
     }
   }
 
-  /// Brakes an origin, or releases it and forgets the verdicts on it.
-  ///
-  /// @param reason null: released
+  /// Puts an origin into safe mode. A null `reason` leaves safe mode and clears the verification
+  /// samples. Idempotent.
   public record SetBrake(String originId, @Nullable String reason) {}
 
   private CatalogGcContract() {}

@@ -10,10 +10,10 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// The durable heal queue, as the catalog keeps it. One row per damaged segment; whoever reports
-/// the same segment again merges into the open row. A damage row is never dropped: it waits, with
-/// back-off, until it is healed, found unrecoverable (and then tried again, seldom), or its segment
-/// is no longer alive.
+/// Catalog RPCs for the durable heal queue.
+///
+/// A segment has at most one open task, into which later damage reports are merged. A task is
+/// retried with backoff, even if it is unrecoverable, until the segment is healed or deleted.
 public final class CatalogHealContract {
   public static final RpcMethod<ReportDamage, DamageReported> REPORT_DAMAGE =
       new RpcMethod<>("catalog.call.report-damage.v1", ReportDamage.class, DamageReported.class);
@@ -46,11 +46,11 @@ public final class CatalogHealContract {
       new RpcMethod<>(
           "catalog.call.remap-priorities.v1", RemapPriorities.class, EmptyResponse.class);
 
-  /// What was seen of one shard.
+  /// Damage observed on one shard.
   ///
-  /// @param attemptId of the location row that was looked at; if the row has moved on, the report
-  ///   is void
-  /// @param manifestOnly only header or footer are damaged
+  /// @param attemptId identifies the checked copy; the report is ignored if that copy has been
+  ///     replaced
+  /// @param manifestOnly whether only the header or footer is damaged
   public record Damage(
       String writeId,
       int shardIndex,
@@ -60,10 +60,10 @@ public final class CatalogHealContract {
       boolean manifestOnly,
       String detail) {}
 
-  /// Damage met.
+  /// Creates or updates the heal tasks of the damaged segments. Idempotent.
   ///
   /// @param cause scan, read, write, replace or absent
-  /// @param priority null: by the bucket's class
+  /// @param priority null uses the priority of the bucket's class
   public record ReportDamage(
       List<Damage> damages, String cause, @Nullable String scanId, @Nullable Priority priority) {
     public ReportDamage {
@@ -71,16 +71,17 @@ public final class CatalogHealContract {
     }
   }
 
-  /// What became of a report.
-  ///
-  /// @param reported how many segments have an open row now because of it
+  /// The number of segments for which a task was created or updated.
   public record DamageReported(int reported) {}
 
-  /// A person's or program's wish to have one object checked and mended. Joins rows of its segments
-  /// that are open, or were completed in the last minutes and since the latest scan began, and
-  /// raises their priority; segments without one get a row that first verifies every shard.
+  /// Requests that an object be verified and healed. Not idempotent.
   ///
-  /// @param capacity how many requests may be open; beyond it QUEUE_FULL
+  /// The request attaches to open tasks of the object's segments and raises their priority. It
+  /// reuses tasks completed within the last five minutes and after the latest scan started. Other
+  /// segments get a new task that verifies all shards. Fails with NOT_FOUND if the object does not
+  /// exist.
+  ///
+  /// @param capacity the maximum number of open requests; exceeding it fails with QUEUE_FULL
   public record OpenRequest(
       String bucket,
       String key,
@@ -90,12 +91,10 @@ public final class CatalogHealContract {
       int maxRetries,
       int capacity) {}
 
-  /// A request and how it stands.
+  /// A heal request and its progress.
   ///
   /// @param requestId `heal-<n>`
-  /// @param mode RealTime, Background, OnDemand or Emergency
-  /// @param status Queued, Running, Completed, Failed, Cancelled or Unrecoverable
-  /// @param queuePosition 1 is next; null once it runs or ended
+  /// @param queuePosition 1 for the next to run; null unless the request is queued
   public record HealRequest(
       String requestId,
       String bucket,
@@ -113,10 +112,10 @@ public final class CatalogHealContract {
       @Nullable HealResult result,
       @Nullable String reason) {}
 
-  /// What healing an object did.
+  /// The result of healing a segment or an object.
   ///
-  /// @param strategyUsed DataShardRepair, ParityShardRepair, HybridRepair, ReplicaRepair,
-  ///   ManifestRepair; null if nothing was wrong
+  /// @param strategyUsed DataShardRepair, ParityShardRepair, HybridRepair, ReplicaRepair or
+  ///     ManifestRepair; null if there was no damage
   public record HealResult(
       boolean success,
       int shardsRepaired,
@@ -136,10 +135,10 @@ public final class CatalogHealContract {
 
   public record FindRequest(String requestId) {}
 
-  /// Asks for requests, newest first.
+  /// Lists heal requests, newest first.
   ///
-  /// @param status null: all
-  /// @param after request id to continue behind, newest first; null: from the newest
+  /// @param status null for any status
+  /// @param after the request id to continue after; null for the first page
   public record ListRequests(@Nullable String status, @Nullable String after, int max) {}
 
   public record HealRequests(List<HealRequest> requests, @Nullable String nextAfter) {
@@ -148,22 +147,22 @@ public final class CatalogHealContract {
     }
   }
 
-  /// Cancels the request; damage rows it joined go on. CONFLICT if it ended already.
+  /// Cancels a request but leaves its tasks queued. Fails with NOT_FOUND, or with CONFLICT if it
+  /// has already ended.
   public record CancelRequest(String requestId) {}
 
-  /// Takes due rows, most endangered first (remaining redundancy, then priority, then age), in one
-  /// statement. CONFLICT (`what=session`) if the owner is a session that is closed: closing it gave
-  /// back what it had claimed.
+  /// Claims due tasks, ordered by remaining redundancy, priority and age. Fails with CONFLICT
+  /// (`what=session`) if the owner's session is closed, which has also released its claims.
   ///
-  /// @param owner who works on them: the session id of the healer
-  /// @param onDemandOnly true while automatic healing is off: only rows somebody asked for
-  /// @param holding the tasks that this owner knows it holds; what else stands in its name was
-  ///   claimed in a question whose answer never came, and can be claimed anew. Null: it does not
-  ///   say
-  /// @param packedMax besides, up to so many rows of small segments that lie in packs alone, which
-  ///   are healed together; null: none
-  /// @param absentAfterMillis a shard that has been out of reach for so long, though its origin was
-  ///   not, is handed out as ABSENT; null: never
+  /// @param owner the session id of the healer
+  /// @param onDemandOnly claims only tasks with an open heal request; set while automatic healing
+  ///     is off
+  /// @param heldTaskIds the tasks the owner is working on. Its other claims stem from lost
+  ///     responses and can be claimed again. Null disables this.
+  /// @param maxPacked the number of additional tasks for small packed segments, which are healed as
+  ///     a batch; null for none
+  /// @param absentAfterMillis a shard that has been unreachable this long on a reachable origin is
+  ///     returned as ABSENT; null disables this
   public record ClaimHeals(
       String owner,
       int max,
@@ -176,7 +175,7 @@ public final class CatalogHealContract {
       holding = holding == null ? null : List.copyOf(holding);
     }
 
-    /// A claim of rows that are healed one by one.
+    /// Claims tasks without a batch of packed segments.
     public ClaimHeals(
         String owner,
         int max,
@@ -193,15 +192,14 @@ public final class CatalogHealContract {
     }
   }
 
-  /// One claimed row with its segment as the catalog has it now.
+  /// A claimed task with the current state of its segment.
   ///
-  /// @param attempt counts claims; every later statement of this claim names it
-  /// @param failures how often it was put back since something of it was mended; claims that ended
-  ///   with their owner's process do not count
-  /// @param known what was reported; empty: verify all shards first
-  /// @param cause scan, read, write, replace, request, absent; surplus: drop what is there twice;
-  ///   relay: write it anew with its bucket's full layout
-  /// @param strategy of its bucket; null: not told, that of the pool counts
+  /// @param attempt incremented by each claim; the fencing token for requests under this claim
+  /// @param failures failed attempts since the last successful one, excluding claims lost to a
+  ///     process exit
+  /// @param knownDamage the reported damage; if empty, all shards must be verified first
+  /// @param cause why the task was queued
+  /// @param strategy the bucket's placement strategy; null means the pool's
   public record HealTask(
       long taskId,
       int attempt,
@@ -220,11 +218,12 @@ public final class CatalogHealContract {
     }
   }
 
-  /// Fails with CONFLICT if the claim was lost.
+  /// Extends a claim. Fails with CONFLICT (`what=claim`) if it was lost.
   public record RenewHeal(long taskId, int attempt, String owner, long leaseMillis) {}
 
-  /// One compare-and-set per rebuilt shard: the row that still names `oldAttemptId`, of a segment
-  /// still alive, is pointed to the new copy. What did not move is garbage.
+  /// Updates the locations of a live segment to reconstructed copies, each by compare-and-set on
+  /// `oldAttemptId`. Copies that are not accepted become orphans. Idempotent. Fails with CONFLICT
+  /// (`what` is `session` or `claim`).
   public record MoveShards(
       String sessionId, long taskId, int attempt, String writeId, List<Move> moves) {
     public MoveShards {
@@ -232,27 +231,26 @@ public final class CatalogHealContract {
     }
   }
 
-  /// One row and the copy it is to point to.
+  /// The new location of one shard.
   ///
-  /// @param oldAttemptId null: nothing is moved, the row is added beside one of an absent origin,
-  ///   if no sound row of that index is there
+  /// @param oldAttemptId the copy to replace. If null, the location is added next to one on an
+  ///     origin that is out, unless an intact copy of the shard exists.
   public record Move(@Nullable String oldAttemptId, ShardLocation location) {}
 
-  /// What a move changed.
-  ///
-  /// @param movedIndexes shard indexes that moved
+  /// The indexes of the shards that now have the requested location.
   public record ShardsMoved(List<Integer> movedIndexes) {
     public ShardsMoved {
       movedIndexes = List.copyOf(movedIndexes);
     }
   }
 
-  /// Ends a claim. Idempotent by task and attempt.
+  /// Ends a claim with an outcome. Idempotent by task and attempt. Fails with NOT_FOUND
+  /// (`what=task`) or CONFLICT (`what=claim`).
   ///
-  /// @param outcome healed, healthy (nothing was wrong), retry, unrecoverable, gone (the segment is
-  ///   no longer alive) or interrupted (the healer was told to stop: due at once, and no failure)
-  /// @param retryMillis for `retry` and `unrecoverable`: when to try again
-  /// @param verified every shard of the segment was verified while at it
+  /// @param outcome healed, healthy (no damage found), retry, unrecoverable, gone (segment deleted)
+  ///     or interrupted (requeued immediately, not counted as a failure)
+  /// @param retryMillis the backoff for `retry` and `unrecoverable`
+  /// @param verified whether every shard of the segment was verified
   public record SettleHeal(
       long taskId,
       int attempt,
@@ -263,16 +261,16 @@ public final class CatalogHealContract {
       long retryMillis,
       boolean verified) {}
 
-  /// Moves the rows of many segments and ends their claims as healed, all in one transaction. A
-  /// file takes the place of a file, and a record that of a record; other rows are left as they
-  /// are. Idempotent. Fails as [MoveShards] does where the session is at fault.
+  /// Updates the locations of up to 1024 segments and completes their tasks as healed, in one
+  /// transaction. Moves between a file and a pack are skipped. Idempotent. Fails with CONFLICT
+  /// (`what=session`) like [MoveShards].
   public record MendMany(String sessionId, List<Mended> mended) {
     public MendMany {
       mended = List.copyOf(mended);
     }
   }
 
-  /// One claim and what was rebuilt under it; each move names the attempt that it replaces.
+  /// The shards reconstructed under one claim. Each move must have an `oldAttemptId`.
   public record Mended(
       long taskId, int attempt, String writeId, List<Move> moves, HealResult result) {
     public Mended {
@@ -280,24 +278,20 @@ public final class CatalogHealContract {
     }
   }
 
-  /// What came of it.
-  ///
-  /// @param taskIds whose claims have ended; the others are as they were
+  /// The tasks that were completed. The claims on all others are unchanged.
   public record ManyMended(List<Long> taskIds) {
     public ManyMended {
       taskIds = List.copyOf(taskIds);
     }
   }
 
-  /// Makes rows due that back off, the most endangered first: what they waited for may be there.
+  /// Makes up to `max` backed-off tasks due immediately, lowest redundancy first.
   public record HastenHeals(int max) {}
 
-  /// What was hastened.
-  ///
-  /// @param rows how many were made due; as many as were asked for: there may be more
+  /// The number of tasks made due. If it equals the requested maximum, more may remain.
   public record HealsHastened(int rows) {}
 
-  /// Asks for what is worked on now, the longest first, whoever wanted it and wherever it is done.
+  /// Lists the running tasks of all nodes, oldest claim first.
   public record ListActive(int max) {}
 
   public record ActiveHeals(List<ActiveHeal> heals) {
@@ -306,11 +300,7 @@ public final class CatalogHealContract {
     }
   }
 
-  /// One segment that is healed now.
-  ///
-  /// @param mode as in [HealRequest]
-  /// @param cause why it is in the queue, see [HealTask]
-  /// @param started when this attempt began
+  /// A running heal task; `started` is the start of the current attempt.
   public record ActiveHeal(
       long taskId,
       int attempt,
@@ -324,17 +314,18 @@ public final class CatalogHealContract {
 
   public record GetQueue() {}
 
-  /// The queue in numbers.
+  /// Task counts of the heal queue.
   ///
-  /// @param due rows that could be claimed now
-  /// @param waiting rows backing off
-  /// @param unrecoverable rows of segments that cannot be rebuilt now
-  /// @param completed healed since the catalog began
-  /// @param failed attempts that did not heal, since the catalog began
+  /// @param due tasks that can be claimed now
+  /// @param waiting tasks in backoff
+  /// @param unrecoverable tasks whose segment cannot currently be reconstructed
+  /// @param completed successful heals since the catalog was created
+  /// @param failed failed attempts since the catalog was created
   public record Queue(
       long due, long waiting, long running, long unrecoverable, long completed, long failed) {}
 
-  /// Gives open rows that nobody asked for the priority of their bucket's class.
+  /// Sets the heal priority of each bucket class and applies it to open tasks that have no heal
+  /// request.
   public record RemapPriorities(Priority critical, Priority important, Priority standard) {}
 
   private CatalogHealContract() {}

@@ -10,14 +10,14 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// What passes between the catalog and its journal: the order of all changes, the guard that keeps
-/// a catalog which is older than its origins from being used, and the way back from the origins.
+/// Catalog RPCs used by the journal to read the change log, take snapshots, fence a stale catalog
+/// and rebuild it from the origins.
 public final class CatalogJournalContract {
-  /// A hint: the catalog has changes that nobody has read yet.
+  /// A best-effort notification that the change log has new entries.
   public static final Topic<ChangesMade> CHANGES_MADE =
       new Topic<>("catalog.event.changes-made.v1", ChangesMade.class);
 
-  /// The catalog was taken into use, or refused to be.
+  /// Published when the catalog is fenced or unfenced.
   public static final Topic<GuardState> GUARD_MOVED =
       new Topic<>("catalog.event.guard-moved.v1", GuardState.class);
 
@@ -29,8 +29,8 @@ public final class CatalogJournalContract {
   public static final RpcMethod<SetGuard, GuardState> SET_GUARD =
       new RpcMethod<>("catalog.call.set-guard.v1", SetGuard.class, GuardState.class);
 
-  /// Makes a snapshot of everything that a rebuild needs, in one transaction, and keeps it until
-  /// the next one or [#FORGET_CHANGES]. Answers the seq whose state it is.
+  /// Copies all journaled tables in one transaction and returns the sequence number of that state.
+  /// The snapshot is retained until the next one or [#TRUNCATE_CHANGES].
   public static final RpcMethod<MakeSnapshot, SnapshotMade> MAKE_SNAPSHOT =
       new RpcMethod<>(
           "catalog.call.make-snapshot.v1", MakeSnapshot.class, SnapshotMade.class, 86_400_000);
@@ -38,13 +38,14 @@ public final class CatalogJournalContract {
   public static final RpcMethod<ReadSnapshot, SnapshotPage> READ_SNAPSHOT =
       new RpcMethod<>("catalog.call.read-snapshot.v1", ReadSnapshot.class, SnapshotPage.class);
 
-  /// Drops the snapshot that was made, and the changes up to a seq of which enough origins hold an
-  /// older whole snapshot.
+  /// Deletes the staged snapshot and all changes up to a sequence number. The caller must ensure
+  /// that enough origins store a complete snapshot covering those changes.
   public static final RpcMethod<ForgetChanges, EmptyResponse> FORGET_CHANGES =
       new RpcMethod<>(
           "catalog.call.forget-changes.v1", ForgetChanges.class, EmptyResponse.class, 86_400_000);
 
-  /// Answered only while the guard holds the catalog back.
+  /// Like all RPCs that write during a rebuild, fails with CONFLICT (`what=catalog`) unless the
+  /// catalog is fenced.
   public static final RpcMethod<BeginRebuild, JournalState> BEGIN_REBUILD =
       new RpcMethod<>(
           "catalog.call.begin-rebuild.v1", BeginRebuild.class, JournalState.class, 120_000);
@@ -58,7 +59,7 @@ public final class CatalogJournalContract {
   public static final RpcMethod<FindUnknown, Unknown> FIND_UNKNOWN =
       new RpcMethod<>("catalog.call.find-unknown-writes.v1", FindUnknown.class, Unknown.class);
 
-  /// Answers which of these packs may hold shards that no row tells of.
+  /// Finds the packs that may contain shards unknown to the catalog.
   public static final RpcMethod<FindGapped, Gapped> FIND_GAPPED =
       new RpcMethod<>("catalog.call.find-gapped-packs.v1", FindGapped.class, Gapped.class, 120_000);
 
@@ -72,12 +73,12 @@ public final class CatalogJournalContract {
 
   public record GetJournalState() {}
 
-  /// Where the catalog stands.
+  /// The state of the catalog's change log.
   ///
-  /// @param seq of its last change; 0 if there never was one
-  /// @param firstKept seq of the oldest change that it still has as a row; seq + 1 if it has none
-  /// @param parityMax the largest m of any bucket
-  /// @param rebuilding a rebuild began and has not ended
+  /// @param seq the sequence number of the last change, or 0 if there is none
+  /// @param firstRetainedSeq the oldest change still in the log, or `seq + 1` if the log is empty
+  /// @param maxParity the highest parity count of any bucket
+  /// @param rebuilding whether a rebuild has started but not finished
   public record JournalState(
       String clusterId,
       long seq,
@@ -86,42 +87,39 @@ public final class CatalogJournalContract {
       boolean rebuilding,
       GuardState guard) {}
 
-  /// Whether the catalog may be used.
+  /// Whether the catalog is fenced, and why.
   ///
-  /// @param code free, unexamined (nobody has compared it with the origins yet), lost (it is empty,
-  ///   and origins are not), behind (origins know later changes), forked (they know other ones),
-  ///   other-cluster, or rebuilding
-  /// @param reason for a person; null while free
+  /// @param code `free` (not fenced), `unexamined` (not yet compared with the origins), `lost`
+  ///     (empty although the origins are not), `behind` (the origins have later changes), `forked`
+  ///     (the origins have different changes), `other-cluster` or `rebuilding`
+  /// @param reason an explanation for operators; null if not fenced
   public record GuardState(String code, @Nullable String reason) {
-    /// Whether it may be read and written.
     public boolean isFree() {
       return code.equals("free");
     }
   }
 
-  /// Sets the guard.
+  /// Fences or unfences the catalog.
   ///
-  /// @param clusterId a catalog in which nothing was ever written takes this id; null: it keeps its
-  ///   own
+  /// @param clusterId the id for an empty catalog to adopt, or null. Fails with CONFLICT
+  ///     (`what=cluster`) if a non-empty catalog has a different id.
   public record SetGuard(String code, @Nullable String reason, @Nullable String clusterId) {}
 
-  /// Changes in their order, at most so many and of about so many bytes.
+  /// Reads 1 to 10,000 changes in order. `maxBytes` is a soft limit; the first change may exceed
+  /// it.
   public record ReadChanges(long afterSeq, int max, int bytesMax) {}
 
-  /// Changes of the catalog.
-  ///
-  /// @param more whether there are more behind them
   public record Changes(List<Change> changes, boolean more) {
     public Changes {
       changes = List.copyOf(changes);
     }
   }
 
-  /// One change of the catalog.
+  /// One entry of the change log.
   ///
-  /// @param seq its place in the order of all changes, which is that of their commits
-  /// @param at when its transaction began
-  /// @param bodyJson what it was, by its kind
+  /// @param seq the sequence number, which follows commit order
+  /// @param at the start time of the transaction
+  /// @param bodyJson the payload, whose schema depends on `kind`
   public record Change(long seq, String kind, Instant at, String bodyJson) {}
 
   public record MakeSnapshot() {}
@@ -130,37 +128,35 @@ public final class CatalogJournalContract {
 
   public record ReadSnapshot(long after, int max, int bytesMax) {}
 
-  /// One page of a snapshot.
-  ///
-  /// @param nextAfter null if this was the last
+  /// One page of a snapshot. `nextAfter` is null on the last page.
   public record SnapshotPage(List<SnapshotRow> rows, @Nullable Long nextAfter) {
     public SnapshotPage {
       rows = List.copyOf(rows);
     }
   }
 
-  /// One row of one table.
   public record SnapshotRow(String table, String rowJson) {}
 
   public record ForgetChanges(long upToSeq) {}
 
-  /// Begins a rebuild, or goes on with one.
+  /// Starts or resumes a rebuild.
   ///
-  /// @param fromEmpty drops whatever the catalog holds
+  /// @param fromEmpty deletes the catalog's contents first
   public record BeginRebuild(boolean fromEmpty) {}
 
-  /// Rows of a snapshot, in any order, each as often as one likes.
+  /// Loads snapshot rows, in any order. Idempotent.
   ///
-  /// @param seq set once they are all there; null: more follow
+  /// @param seq the snapshot's sequence number on the last request, otherwise null
   public record LoadSnapshot(List<SnapshotRow> rows, @Nullable Long seq) {
     public LoadSnapshot {
       rows = List.copyOf(rows);
     }
   }
 
-  /// Changes to apply again. Those that the catalog has are left out.
+  /// Replays changes, skipping those the catalog already has.
   ///
-  /// @param acceptGap whether the first may lie further than one behind the catalog's last
+  /// @param acceptGap tolerates missing sequence numbers, which otherwise fail with CONFLICT
+  ///     (`what=gap`)
   public record ReplayChanges(List<Change> changes, boolean acceptGap) {
     public ReplayChanges {
       changes = List.copyOf(changes);
@@ -169,8 +165,8 @@ public final class CatalogJournalContract {
 
   public record Replayed(long seq) {}
 
-  /// Asks which of these writes may have been committed though no row names them: not those that
-  /// were refused, nor those whose session can commit them no more.
+  /// Finds the writes that are not in the catalog but may have been committed. Excludes rejected
+  /// writes and those their session can no longer commit.
   public record FindUnknown(List<String> writeIds) {
     public FindUnknown {
       writeIds = List.copyOf(writeIds);
@@ -183,7 +179,7 @@ public final class CatalogJournalContract {
     }
   }
 
-  /// Packs of one origin as they lie there, at most 1,000.
+  /// Up to 1,000 packs of one origin with their actual file sizes.
   public record FindGapped(String originId, List<PackFile> packs) {
     public FindGapped {
       packs = List.copyOf(packs);
@@ -192,16 +188,16 @@ public final class CatalogJournalContract {
 
   public record PackFile(String pack, long sizeBytes) {}
 
-  /// Packs whose rows do not fill them.
+  /// Packs whose size differs from the total size of their known shards.
   public record Gapped(List<String> packs) {
     public Gapped {
       packs = List.copyOf(packs);
     }
   }
 
-  /// A version that lies whole on the origins and that no change tells of.
+  /// Imports a version that is complete on the origins but missing from the journal. Idempotent.
   ///
-  /// @param began when its writing began
+  /// @param startedAt when the write started
   public record AdoptVersion(
       String bucket,
       String key,
@@ -214,17 +210,12 @@ public final class CatalogJournalContract {
     }
   }
 
-  /// What became of it.
-  ///
-  /// @param reason why it was not adopted; null if it was
+  /// The result of an import; `reason` explains why the version was skipped, or is null on success.
   public record Adopted(@Nullable String reason) {}
 
   public record FinishRebuild() {}
 
-  /// What the catalog holds now.
-  ///
-  /// @param counts rows by what they are: buckets, objects, versions, segments, uploads, parts,
-  ///   policies, origins
+  /// The last sequence number and the row counts by entity, such as `buckets`, after a rebuild.
   public record Contents(long seq, Map<String, Long> counts) {
     public Contents {
       counts = Map.copyOf(counts);

@@ -9,8 +9,9 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Multipart uploads, as the catalog keeps them. Completing one moves no byte: the segments of its
-/// parts become the segments of the object.
+/// Catalog RPCs for multipart uploads. Completion copies no data: the segments of the parts become
+/// the segments of the object. Requests for an unknown or ended upload fail with NOT_FOUND
+/// (`what=upload`).
 public final class CatalogMultipartContract {
   public static final RpcMethod<CreateUpload, Upload> CREATE_UPLOAD =
       new RpcMethod<>("catalog.call.create-upload.v1", CreateUpload.class, Upload.class);
@@ -28,9 +29,10 @@ public final class CatalogMultipartContract {
   public static final RpcMethod<AbortUpload, EmptyResponse> ABORT_UPLOAD =
       new RpcMethod<>("catalog.call.abort-upload.v1", AbortUpload.class, EmptyResponse.class);
 
-  /// Begins a multipart upload.
+  /// Starts a multipart upload.
   ///
-  /// @param info content type, headers and metadata of the object to be; size 0, etag empty
+  /// @param info the content type, headers and metadata of the future object, with size 0 and an
+  ///     empty ETag
   public record CreateUpload(String bucket, String key, ObjectInfo info) {}
 
   /// An open multipart upload.
@@ -41,10 +43,11 @@ public final class CatalogMultipartContract {
 
   public record FindUpload(String bucket, String key, String uploadId) {}
 
-  /// A part written again replaces the one before. Idempotent by the write id of its first segment.
+  /// Commits a part, replacing any part with the same number. Idempotent by the write id of the
+  /// first segment. Fails with CONFLICT (`what=session`) if the session cannot commit it.
   ///
   /// @param number 1 to 10,000
-  /// @param etag MD5 of the part, hex
+  /// @param etag the MD5 of the part in hex
   public record CommitPart(
       String sessionId,
       String bucket,
@@ -78,11 +81,12 @@ public final class CatalogMultipartContract {
     }
   }
 
-  /// Idempotent by upload id: completed twice with the same parts answers the same. Fails with
-  /// INVALID_REQUEST and `what` = invalid-part, invalid-part-order or entity-too-small (a part but
-  /// the last under 5 MiB), NOT_FOUND (`what=upload`), PRECONDITION_FAILED.
+  /// Completes an upload. Idempotent for the same upload id and parts. Fails with
+  /// PRECONDITION_FAILED, or with INVALID_REQUEST where `what` is `invalid-part`,
+  /// `invalid-part-order`, `size` or `entity-too-small` (a part other than the last is under 5
+  /// MiB).
   ///
-  /// @param sizeBytes what the parts must come to; null if the client does not say
+  /// @param sizeBytes the expected total size, or null if the client sent none
   public record CompleteUpload(
       String bucket,
       String key,
@@ -104,9 +108,7 @@ public final class CatalogMultipartContract {
     }
   }
 
-  /// A part, as the client that completes names it.
-  ///
-  /// @param etag without quotes
+  /// A part listed in a completion request. The ETag is unquoted.
   public record PartRef(int number, String etag) {}
 
   public record AbortUpload(String bucket, String key, String uploadId) {}

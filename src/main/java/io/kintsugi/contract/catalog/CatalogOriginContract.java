@@ -5,8 +5,8 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Origins and the cluster, as the catalog keeps them. An origin is written only while its row is
-/// `ready` and its marker bears the row's incarnation.
+/// Catalog RPCs for the cluster identity and the lifecycle of origins. An origin is writable only
+/// while its row is `ready` and its marker has the row's incarnation.
 public final class CatalogOriginContract {
   public static final RpcMethod<GetCluster, Cluster> GET_CLUSTER =
       new RpcMethod<>("catalog.call.get-cluster.v1", GetCluster.class, Cluster.class);
@@ -20,13 +20,10 @@ public final class CatalogOriginContract {
 
   /// The cluster this catalog belongs to.
   ///
-  /// @param clusterId 32 hex digits, drawn when the database was first used
-  /// @param empty nothing was ever written into this catalog: origins that are not empty are
-  ///   refused
-  /// @param held why the catalog may not be used now, so that no origin is taken in; null: it may,
-  ///   see [CatalogJournalContract.GuardState]
+  /// @param clusterId 32 random hex digits, generated when the database is first used
+  /// @param empty whether no object data was ever committed; if so, non-empty origins are rejected
+  /// @param fenceCode why the catalog is fenced, or null. No origin is admitted while it is fenced.
   public record Cluster(String clusterId, Instant created, boolean empty, @Nullable String held) {
-    /// The cluster of a catalog in use.
     public Cluster(String clusterId, Instant created, boolean empty) {
       this(clusterId, created, empty, null);
     }
@@ -40,11 +37,11 @@ public final class CatalogOriginContract {
     }
   }
 
-  /// An origin as the catalog keeps it.
+  /// The catalog's record of an origin.
   ///
-  /// @param state new (marker not yet written), ready, or removed
-  /// @param incarnation 16 hex digits
-  /// @param braked why nothing is written or removed there; null: not braked. Told in lists only
+  /// @param state new (marker not yet written), ready or removed
+  /// @param incarnation 16 hex digits that change when the storage is replaced
+  /// @param safeModeReason why writes and deletes are suspended, or null; set only in listings
   public record OriginRow(
       String originId,
       String kind,
@@ -53,7 +50,6 @@ public final class CatalogOriginContract {
       String incarnation,
       Instant created,
       @Nullable String braked) {
-    /// An origin that is not braked.
     public OriginRow(
         String originId,
         String kind,
@@ -65,9 +61,10 @@ public final class CatalogOriginContract {
     }
   }
 
-  /// Inserts a row, or moves it on. Idempotent by (origin, incarnation, state).
+  /// Inserts or updates an origin. Idempotent by origin, incarnation and state. Fails with CONFLICT
+  /// (`what=origin`) on a concurrent update, or if a new incarnation would lose data.
   ///
-  /// @param replaces the incarnation the row must have now; null if there must be no row
+  /// @param expectedIncarnation the current incarnation, or null if the origin must not exist yet
   public record SaveOriginRow(
       String originId,
       String kind,

@@ -5,8 +5,9 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Origins that are away, as the catalog keeps them, and the rows that follow from it: shards are
-/// added elsewhere while their origin is away, and what is there twice once it is back is trimmed.
+/// Catalog RPCs for origin outages. An unreachable origin is *down*; after a timeout, or when
+/// marked lost, it is *out*. The shards of an origin that is out are backfilled elsewhere, and the
+/// excess copies are trimmed when it returns.
 public final class CatalogOutageContract {
   public static final RpcMethod<ListAbsences, Absences> LIST_ABSENCES =
       new RpcMethod<>("catalog.call.list-absences.v1", ListAbsences.class, Absences.class);
@@ -15,7 +16,7 @@ public final class CatalogOutageContract {
   public static final RpcMethod<DeclareLost, Absences> DECLARE_LOST =
       new RpcMethod<>("catalog.call.declare-lost.v1", DeclareLost.class, Absences.class);
 
-  /// Of an origin on which nothing is needed any more every shard is looked at.
+  /// Has a long timeout because it reads every location of an origin that is no longer needed.
   public static final RpcMethod<FindNeeded, Needed> FIND_NEEDED =
       new RpcMethod<>(
           "catalog.call.find-needed-origins.v1", FindNeeded.class, Needed.class, 21_600_000);
@@ -36,17 +37,17 @@ public final class CatalogOutageContract {
     }
   }
 
-  /// An origin that is away, or was until a moment ago.
+  /// An origin that is down or has only just returned.
   ///
-  /// @param since when it was first found away; it has not been back for good since
-  /// @param declared an operator said that it is lost
-  /// @param absent its shards count as ABSENT
+  /// @param since when the outage started; brief recoveries do not reset it
+  /// @param markedLost whether an operator marked the origin as lost
+  /// @param out whether its shards count as ABSENT
   public record Absence(String originId, Instant since, boolean declared, boolean absent) {}
 
-  /// Notes what was seen of origins.
+  /// Records the observed availability of origins. Idempotent.
   ///
-  /// @param away a known absence keeps its beginning and what was declared
-  /// @param back are here for good: their absence is forgotten, what was declared with it
+  /// @param down current outages; a known one retains its start time and lost mark
+  /// @param recovered origins that are stable again; their outage and lost mark are deleted
   public record NoteAbsences(List<Absence> away, List<String> back) {
     public NoteAbsences {
       away = List.copyOf(away);
@@ -54,10 +55,10 @@ public final class CatalogOutageContract {
     }
   }
 
-  /// Says that an origin is lost, or takes that back. A change: the journal has it.
+  /// Marks or unmarks an origin as lost. The change is journaled.
   public record DeclareLost(String originId, boolean lost, Instant at) {}
 
-  /// Asks which of these origins hold a live shard that lies on none but these.
+  /// Finds which of the given origins store a live shard that has no copy outside this set.
   public record FindNeeded(List<String> originIds) {
     public FindNeeded {
       originIds = List.copyOf(originIds);
@@ -70,25 +71,21 @@ public final class CatalogOutageContract {
     }
   }
 
-  /// An origin that is here.
+  /// A reachable origin that may receive shards.
   ///
-  /// @param usable it can be written now
-  /// @param roomBytes of the largest shard that fits; null: whatever fits
+  /// @param availableBytes the size of the largest shard that fits; null for no limit
   public record Spot(String originId, String domain, boolean usable, @Nullable Long roomBytes) {
-    /// Where room is no matter.
     public Spot(String originId, String domain, boolean usable) {
       this(originId, domain, usable, null);
     }
   }
 
-  /// Opens a heal row for each live segment of a page that lacks a shard because of absent origins
-  /// and has a failure domain free for it. Pages go by write id.
+  /// Scans a page of live segments in write id order and enqueues a heal task for each one that
+  /// lacks a shard because an origin is out, provided a failure domain is free.
   ///
-  /// @param absent origins whose shards count as absent
-  /// @param count how many origins are absent at once and still needed: segments with less parity
-  ///   are left alone
-  /// @param spots origins that are here
-  /// @param max segments to look at, 1 to 10000
+  /// @param outCount the number of origins that are out and still needed; segments with less parity
+  ///     are deferred
+  /// @param max the number of segments to scan, 1 to 10,000
   public record OpenRebuilds(
       List<String> absent, int count, List<Spot> spots, @Nullable String after, int max) {
     public OpenRebuilds {
@@ -97,27 +94,24 @@ public final class CatalogOutageContract {
     }
   }
 
-  /// What a page came to.
+  /// Segment counts for one page.
   ///
-  /// @param opened segments that have an open row now because of it
-  /// @param waiting segments that lack a shard and find no free failure domain
-  /// @param held segments that lack a shard while too many origins are absent
-  /// @param nextAfter null if this was the last page
+  /// @param waiting segments with no free failure domain
+  /// @param deferred segments skipped because too many origins are out
+  /// @param nextAfter null on the last page
   public record RebuildsOpened(long opened, long waiting, long held, @Nullable String nextAfter) {}
 
-  /// Opens a row, cause `surplus`, for each live segment of a page with more than one copy of a
-  /// shard and no open row.
+  /// Scans a page of live segments and enqueues a trim task for each one that has duplicate shards
+  /// and no open task.
   ///
-  /// @param max segments to look at, 1 to 10000
+  /// @param max the number of segments to scan, 1 to 10,000
   public record OpenTrims(@Nullable String after, int max) {}
 
-  /// What a page came to.
-  ///
-  /// @param skipped segments that have an open row for another reason
+  /// Segment counts for one page; `skipped` segments have an open task with another cause.
   public record TrimsOpened(long opened, long skipped, @Nullable String nextAfter) {}
 
-  /// Drops rows of shards that are there twice, of a segment still alive, or of copies that other
-  /// copies suffice for. What they pointed to is garbage from then on.
+  /// Removes excess copies of a live segment's shards and turns them into garbage shards. Fails
+  /// with CONFLICT (`what=claim`) if the claim was lost.
   public record TrimShards(
       String sessionId, long taskId, int attempt, String writeId, List<Trim> trims) {
     public TrimShards {
@@ -125,20 +119,19 @@ public final class CatalogOutageContract {
     }
   }
 
-  /// One row to drop.
+  /// One excess copy to remove.
   ///
-  /// @param keptAttemptId the copy that was verified and stays; without it nothing is dropped
-  /// @param copies the segment is kept as whole copies, and so many of any index must stay that can
-  ///   be counted on; null: the one that stays is of the same index
+  /// @param keptAttemptId a verified copy that must still be usable, or nothing is removed
+  /// @param copies for a replicated segment, how many usable replicas of any index must remain; if
+  ///     null, the kept copy must have the same index
   public record Trim(
       int shardIndex, String attemptId, String keptAttemptId, @Nullable Integer copies) {
-    /// Of a shard that is there twice.
     public Trim(int shardIndex, String attemptId, String keptAttemptId) {
       this(shardIndex, attemptId, keptAttemptId, null);
     }
   }
 
-  /// What was dropped, by attempt id.
+  /// The attempt ids of the removed copies.
   public record ShardsTrimmed(List<String> attemptIds) {
     public ShardsTrimmed {
       attemptIds = List.copyOf(attemptIds);

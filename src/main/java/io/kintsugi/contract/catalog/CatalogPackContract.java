@@ -7,7 +7,7 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What the catalog says of packs, for a scanner to compare with what lies there.
+/// Catalog RPCs that give the scanner the expected contents of packs.
 public final class CatalogPackContract {
   public static final RpcMethod<ListPacks, PackNames> LIST_PACKS =
       new RpcMethod<>("catalog.call.list-packs.v1", ListPacks.class, PackNames.class);
@@ -21,30 +21,24 @@ public final class CatalogPackContract {
       new RpcMethod<>(
           "catalog.call.note-packs-verified.v1", NotePacksVerified.class, EmptyResponse.class);
 
-  /// A pack where it lies.
   public record PackRef(String originId, String pack) {}
 
-  /// The packs that rows speak of, by origin and name.
+  /// Lists referenced packs, ordered by origin and name.
   ///
-  /// @param originId null: those of all origins
-  /// @param after null: from the first
+  /// @param originId null for all origins
+  /// @param after null for the first page
   public record ListPacks(@Nullable String originId, @Nullable PackRef after, int max) {}
 
-  /// One page of packs.
-  ///
-  /// @param nextAfter null if this was the last page
+  /// One page of packs. `nextAfter` is null on the last page.
   public record PackNames(List<PackRef> packs, @Nullable PackRef nextAfter) {
     public PackNames {
       packs = List.copyOf(packs);
     }
   }
 
-  /// Of whom a scan is.
-  ///
-  /// @param buckets empty: all
-  /// @param system buckets of the system too
+  /// The buckets covered by a scan. An empty list means all buckets.
   public record Scope(List<String> buckets, boolean system) {
-    /// Named like the system's own, but what it holds was put there by people.
+    /// Has a system bucket's name but contains user data, so it is scanned as a user bucket.
     public static final String BLOCKS = ".blocks";
 
     public Scope {
@@ -57,30 +51,30 @@ public final class CatalogPackContract {
     }
   }
 
-  /// Asks what is expected of packs of one origin, at most 64 of them.
+  /// Summarizes the expected contents of up to 64 packs on one origin.
   public record SumPacks(String originId, List<String> packs, Scope scope) {
     public SumPacks {
       packs = List.copyOf(packs);
     }
   }
 
-  /// Of the packs in question, those in which shards are expected.
+  /// Summaries of the requested packs that should contain shards.
   ///
-  /// @param whole nothing that lives there is out of scope
+  /// @param allInScope whether the scope excludes no live data
   public record PackSums(List<PackSum> packs, boolean whole) {
     public PackSums {
       packs = List.copyOf(packs);
     }
   }
 
-  /// What is expected in one pack. If nothing is out of scope, incarnation, end and number of
-  /// records are of what died there too, for nothing is removed from packs.
+  /// The expected contents of one pack. If the scope excludes nothing, `incarnation`, `endBytes`
+  /// and `records` include deleted shards, because packs are append-only.
   ///
-  /// @param incarnation of the origin when it was written; null if rows differ
-  /// @param endBytes where the last shard ends: the pack is at least so long
-  /// @param records shards there
-  /// @param objects live versions whose first shard lies there
-  /// @param bytes of live segments whose first shard lies there
+  /// @param incarnation the origin's incarnation at write time; null if the shards disagree
+  /// @param endBytes the end offset of the last shard, and thus the minimum file size
+  /// @param records the number of shards
+  /// @param objects the number of live versions whose first shard is in this pack
+  /// @param bytes the total size of the live segments whose first shard is in this pack
   public record PackSum(
       String pack,
       @Nullable String incarnation,
@@ -89,16 +83,16 @@ public final class CatalogPackContract {
       long objects,
       long bytes) {}
 
-  /// Asks for the live shards of one pack, ascending by offset.
+  /// Lists the live shards of a pack by offset.
   ///
-  /// @param after offset to continue behind; -1: from the first
+  /// @param after the offset to continue after; -1 for the first page
   /// @param max 1 to 10,000
   public record ListRecords(String originId, String pack, long after, int max, Scope scope) {}
 
-  /// One page of a pack.
+  /// One page of a pack's shards.
   ///
-  /// @param nextAfter null if this was the last page
-  /// @param whole nothing that lives there is out of scope
+  /// @param nextAfter null on the last page
+  /// @param allInScope whether the scope excludes no live data
   public record RecordRows(List<RecordRow> records, @Nullable Long nextAfter, boolean whole) {
     public RecordRows {
       records = List.copyOf(records);
@@ -107,10 +101,9 @@ public final class CatalogPackContract {
 
   /// A live shard in a pack.
   ///
-  /// @param incarnation of the origin when it was written
-  /// @param footerSha256 hex
-  /// @param object it is the first shard of a version
-  /// @param segmentBytes bytes of its segment if it is the first shard of that, else 0
+  /// @param incarnation the origin's incarnation at write time
+  /// @param firstOfObject whether this is the first shard of a version
+  /// @param segmentBytes the segment's size if this is its first shard, otherwise 0
   public record RecordRow(
       String writeId,
       int shardIndex,
@@ -122,14 +115,14 @@ public final class CatalogPackContract {
       boolean object,
       long segmentBytes) {}
 
-  /// Asks for live segments by their write ids, at most 10,000; those that died are left out.
+  /// Looks up at most 10,000 segments by write id. Deleted segments are omitted.
   public record FindShards(List<String> writeIds) {
     public FindShards {
       writeIds = List.copyOf(writeIds);
     }
   }
 
-  /// Coverage: every live shard of those packs was looked at.
+  /// Records that a scan checked every live shard in these packs. Idempotent.
   ///
   /// @param depth quick, normal or deep
   public record NotePacksVerified(String originId, List<String> packs, String depth, Instant at) {

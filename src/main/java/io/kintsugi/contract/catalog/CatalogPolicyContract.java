@@ -3,7 +3,7 @@ package io.kintsugi.contract.catalog;
 import io.kintsugi.core.bus.RpcMethod;
 import java.util.List;
 
-/// Policies as the catalog keeps them: named JSON documents with a version.
+/// Catalog RPCs that store policies as named, versioned JSON documents.
 public final class CatalogPolicyContract {
   public static final RpcMethod<ListPolicyRows, PolicyRows> LIST_POLICY_ROWS =
       new RpcMethod<>("catalog.call.list-policy-rows.v1", ListPolicyRows.class, PolicyRows.class);
@@ -20,11 +20,12 @@ public final class CatalogPolicyContract {
 
   /// One policy document.
   ///
-  /// @param name scan, heal, retention or system
-  /// @param version 1 for the first
+  /// @param name for example scan, heal, retention or system
+  /// @param version starts at 1
   public record PolicyRow(String name, String json, long version) {}
 
-  /// CONFLICT if the row's version is not `replaces` (0: there must be none).
+  /// Saves a policy by compare-and-set; version 0 creates it. Idempotent. Fails with CONFLICT
+  /// (`what=policy`) on a version mismatch.
   public record SavePolicyRow(String name, String json, long replaces) {}
 
   private CatalogPolicyContract() {}

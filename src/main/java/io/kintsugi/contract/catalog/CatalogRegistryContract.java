@@ -9,8 +9,7 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Origins as they were defined at run time, and the moves away from or between them, as the
-/// catalog keeps them.
+/// Catalog RPCs for origins defined at run time, drains, rebalancing and health overrides.
 public final class CatalogRegistryContract {
   public static final RpcMethod<ListDefinitions, Definitions> LIST_DEFINITIONS =
       new RpcMethod<>("catalog.call.list-definitions.v1", ListDefinitions.class, Definitions.class);
@@ -31,15 +30,13 @@ public final class CatalogRegistryContract {
   public static final RpcMethod<CountUsage, Usages> COUNT_USAGE =
       new RpcMethod<>("catalog.call.count-usage.v1", CountUsage.class, Usages.class, 780_000);
 
-  /// What an operator said of the health of an origin; a null state if nothing was.
   public static final RpcMethod<GetForcedHealth, ForcedWord> GET_FORCED_HEALTH =
       new RpcMethod<>("catalog.call.get-forced-health.v1", GetForcedHealth.class, ForcedWord.class);
 
   public static final RpcMethod<ForcedWord, EmptyResponse> SAVE_FORCED_HEALTH =
       new RpcMethod<>("catalog.call.save-forced-health.v1", ForcedWord.class, EmptyResponse.class);
 
-  /// The name under which the moves that even out all origins are kept beside drains; no origin can
-  /// bear it.
+  /// The reserved origin id under which a rebalance is stored among the drains.
   public static final String REBALANCE = "*";
 
   public record ListDefinitions() {}
@@ -50,30 +47,30 @@ public final class CatalogRegistryContract {
     }
   }
 
-  /// An origin as it was last defined.
+  /// The latest definition of an origin.
   ///
-  /// @param wrappedSecrets its credentials under the cluster key; null: it has none
-  /// @param version 1 for the first
+  /// @param wrappedSecrets its credentials encrypted with the cluster key, or null
+  /// @param version starts at 1
   public record DefinitionRow(
       OriginDefinition definition, @Nullable String wrappedSecrets, long version) {}
 
-  /// CONFLICT if the row's version is not `replaces` (0: there must be none), or if an origin of
-  /// this id was removed. A change: the journal has it, without the credentials.
+  /// Saves a definition by compare-and-set; version 0 creates it. Idempotent, and journaled without
+  /// the credentials. Fails with CONFLICT (`what=origin`) on a version mismatch or if the id
+  /// belongs to a removed origin.
   public record SaveDefinition(
       OriginDefinition definition, @Nullable String wrappedSecrets, long replaces) {}
 
-  /// Marks an origin as removed for ever and drops its definition, its credentials and its drain.
-  /// CONFLICT (`segments` tells how many) if a live segment has a shard there, unless forced.
+  /// Permanently marks an origin as removed and deletes its definition, credentials and drain.
+  /// Unless forced, fails with CONFLICT if a tree uses the origin or live segments depend on it
+  /// (the detail `segments` has their number).
   public record DropOrigin(String originId, boolean force) {}
 
-  /// What was given up with it.
-  ///
-  /// @param segments that have a row there still
+  /// The number of segments that still depended on the removed origin.
   public record OriginDropped(long segments) {}
 
-  /// Asks for all drains.
+  /// Lists all drains.
   ///
-  /// @param counted with what is left, which takes long where much is
+  /// @param countRemaining also counts the data left to move, which is slow on large origins
   public record ListDrains(boolean counted) {}
 
   public record Drains(List<Drain> drains) {
@@ -82,11 +79,11 @@ public final class CatalogRegistryContract {
     }
   }
 
-  /// What is to be moved away from an origin, or [#REBALANCE].
+  /// The progress of draining an origin, or of a [#REBALANCE].
   ///
   /// @param state running, paused or done
-  /// @param towards the one origin that a rebalance is about; null: all
-  /// @param segmentsLeft live segments with a shard that lies nowhere else; -1: not counted
+  /// @param targetOriginId the origin a rebalance is limited to; null for all
+  /// @param segmentsLeft live segments with a shard that has no copy elsewhere; -1 if not counted
   public record Drain(
       String originId,
       String state,
@@ -97,18 +94,17 @@ public final class CatalogRegistryContract {
       long movedSegments,
       long movedBytes) {}
 
-  /// Begins, pauses, ends or (with a null state) forgets one. What is queued for one that does not
-  /// run is taken out of the queue. A change: the journal has it.
+  /// Sets the state of a drain, or deletes it if `state` is null. Any state other than running
+  /// dequeues its unclaimed tasks. The change is journaled.
   public record SaveDrain(String originId, @Nullable String state, @Nullable String towards) {}
 
-  /// Opens a row, cause `drain` or `rebalance`, for some live segments that have a shard on one of
-  /// these origins, no open row, and a failure domain free for it; or, of a bucket that is to have
-  /// a copy on every origin, copies enough elsewhere. What belongs to such a bucket is not evened
-  /// out.
+  /// Enqueues move tasks for live segments that have a shard on a source origin, no open task and a
+  /// free failure domain. Segments of Replicated buckets are also drained if enough replicas exist
+  /// elsewhere, and are never rebalanced.
   ///
-  /// @param spots origins that are here
-  /// @param max rows to open, 1 to 10000
-  /// @param copies so many whole copies are enough; null: it is not known how many
+  /// @param cause `drain` or `rebalance`
+  /// @param max the number of tasks, 1 to 10,000
+  /// @param minReplicas how many replicas are enough; null if unknown
   public record OpenMoves(
       String cause, List<String> from, List<Spot> spots, int max, @Nullable Integer copies) {
     public OpenMoves {
@@ -116,27 +112,23 @@ public final class CatalogRegistryContract {
       spots = List.copyOf(spots);
     }
 
-    /// Where only a free failure domain counts.
     public OpenMoves(String cause, List<String> from, List<Spot> spots, int max) {
       this(cause, from, spots, max, null);
     }
   }
 
-  /// What came of it.
+  /// The result of [EnqueueMoves].
   ///
-  /// @param waiting segments that find no free failure domain; counted only if none was opened
+  /// @param waiting segments with no free failure domain; counted only if nothing was enqueued
   public record MovesOpened(long opened, long waiting) {}
 
-  /// Reports as missing what a page of live segments has on origins that were removed.
+  /// Scans a page of live segments and reports their shards on removed origins as missing.
   ///
-  /// @param after the last segment of the page before; null: from the beginning
-  /// @param max segments to look at, 1 to 10000
+  /// @param after the write id to continue after; null for the first page
+  /// @param max the number of segments to scan, 1 to 10,000
   public record OpenDeparted(@Nullable String after, int max) {}
 
-  /// What a page came to.
-  ///
-  /// @param opened segments that have an open row now because of it
-  /// @param nextAfter null if this was the last page
+  /// The number of segments enqueued from one page. `nextAfter` is null on the last page.
   public record DepartedOpened(long opened, @Nullable String nextAfter) {}
 
   public record CountUsage() {}
@@ -151,10 +143,10 @@ public final class CatalogRegistryContract {
 
   public record GetForcedHealth(String originId) {}
 
-  /// An operator's word on the health of an origin.
+  /// An operator's override of an origin's measured health.
   ///
-  /// @param state `healthy` or `unhealthy`; null: none, what is measured counts
-  /// @param until null with a null state
+  /// @param state `healthy` or `unhealthy`; null if there is no override
+  /// @param until the expiry time; null if there is no override
   public record ForcedWord(String originId, @Nullable String state, @Nullable Instant until) {}
 
   private CatalogRegistryContract() {}

@@ -6,49 +6,43 @@ import io.kintsugi.core.bus.RpcMethod;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Segments that were written narrower than their bucket wants, because origins were away or had
-/// not come yet, and are written anew once there are enough of them.
+/// Catalog RPCs for restriping. A segment that was written with a narrower layout because too few
+/// origins were available is rewritten once there are enough.
 public final class CatalogRestripeContract {
   public static final RpcMethod<OpenRelays, RelaysOpened> OPEN_RELAYS =
       new RpcMethod<>("catalog.call.open-relays.v1", OpenRelays.class, RelaysOpened.class, 60_000);
   public static final RpcMethod<SwapSegment, SegmentSwapped> SWAP_SEGMENT =
       new RpcMethod<>("catalog.call.swap-segment.v1", SwapSegment.class, SegmentSwapped.class);
 
-  /// Opens a heal row, cause `relay`, for each live segment of a page that has fewer data shards
-  /// than its bucket wants and could have them now, or that is to have a copy on every origin and
-  /// has none in a failure domain that can be written. Pages go by write id.
+  /// Scans a page of live segments in write id order. Enqueues a restripe task for each one that
+  /// can now have its bucket's full layout, or that is in a Replicated bucket and has no replica in
+  /// some writable failure domain.
   ///
-  /// @param domains how many failure domains can be written now
-  /// @param max segments to look at, 1 to 10000
-  /// @param spots origins that are here; null: copies are not looked for
+  /// @param max the number of segments to scan, 1 to 10,000
+  /// @param candidates the reachable origins; null skips the check for missing replicas
   public record OpenRelays(
       int domains, @Nullable String after, int max, @Nullable List<Spot> spots) {
     public OpenRelays {
       spots = spots == null ? null : List.copyOf(spots);
     }
 
-    /// Where only layouts are looked at.
     public OpenRelays(int domains, @Nullable String after, int max) {
       this(domains, after, max, null);
     }
   }
 
-  /// What a page came to.
-  ///
-  /// @param nextAfter null if this was the last page
+  /// The number of tasks enqueued from one page. `nextAfter` is null on the last page.
   public record RelaysOpened(long opened, @Nullable String nextAfter) {}
 
-  /// Puts a segment with the same bytes in the place of one that is still alive, which dies. The
-  /// claim is that on the old one's row. Idempotent by the new write id.
+  /// Replaces a live segment by one with the same content, under the claim on the old segment's
+  /// task. Idempotent by the new write id. Fails with CONFLICT (`what` is `session` or `claim`).
   ///
-  /// @param sessionId that the new segment was written under
-  /// @param segment where it stands in its object is taken from the old one
+  /// @param sessionId the session that wrote the new segment
+  /// @param segment its ordinal and offset are taken from the old segment
   public record SwapSegment(
       String sessionId, long taskId, int attempt, String oldWriteId, Segment segment) {}
 
-  /// What came of it.
-  ///
-  /// @param swapped false if the old one had died: the new one is garbage
+  /// `swapped` is false if the old segment was already deleted; the new shards are then orphans.
   public record SegmentSwapped(boolean swapped) {}
 
   private CatalogRestripeContract() {}

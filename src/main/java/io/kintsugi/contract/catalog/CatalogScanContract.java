@@ -10,8 +10,8 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Scans as the catalog keeps them (definition, progress, cursor, issues), and the rows a scanner
-/// compares with what lies on the origins.
+/// Catalog RPCs that store scans with their checkpoints and issues, and list the shards a scan
+/// should find on the origins. Requests for an unknown scan fail with NOT_FOUND (`what=scan`).
 public final class CatalogScanContract {
   public static final RpcMethod<CreateScan, ScanRow> CREATE_SCAN =
       new RpcMethod<>("catalog.call.create-scan.v1", CreateScan.class, ScanRow.class);
@@ -34,16 +34,13 @@ public final class CatalogScanContract {
   public static final RpcMethod<NoteUnreferenced, Orphans> NOTE_UNREFERENCED =
       new RpcMethod<>("catalog.call.note-unreferenced.v1", NoteUnreferenced.class, Orphans.class);
 
-  /// A scan to be.
-  ///
-  /// @param definitionJson the scan as asked for, as the scan feature writes it
+  /// Creates a scan. Not idempotent. The definition is opaque to the catalog.
   public record CreateScan(String definitionJson, Priority priority) {}
 
-  /// A scan as it is kept.
+  /// A stored scan.
   ///
   /// @param scanId `scan-<n>`
-  /// @param status Started, Scanning, Paused, Completed, Cancelled or Failed
-  /// @param stateJson cursor and progress, as the scan feature writes them; null at first
+  /// @param stateJson the checkpoint and progress, opaque to the catalog; null until first saved
   public record ScanRow(
       String scanId,
       String definitionJson,
@@ -54,8 +51,8 @@ public final class CatalogScanContract {
       @Nullable Instant ended,
       long version) {}
 
-  /// Saves cursor, progress and new issues in one transaction, if the row still has `version` (else
-  /// CONFLICT). Issues are unique by (scan, type, version, segment).
+  /// Saves the checkpoint and new issues in one transaction. Idempotent. Fails with CONFLICT unless
+  /// the scan still has `version`. Issues are unique by scan, type, object version and segment.
   public record SaveScan(
       String scanId, long version, String status, String stateJson, List<Issue> newIssues) {
     public SaveScan {
@@ -65,9 +62,7 @@ public final class CatalogScanContract {
 
   public record FindScan(String scanId) {}
 
-  /// Asks for scans.
-  ///
-  /// @param open true: only scans that have not ended, oldest first; else newest first
+  /// Lists all scans newest first, or only the active ones oldest first.
   public record ListScans(boolean open, @Nullable String after, int max) {}
 
   public record ScanRows(List<ScanRow> scans, @Nullable String nextAfter) {
@@ -86,14 +81,12 @@ public final class CatalogScanContract {
       String description,
       Instant detected) {}
 
-  /// Asks for the issues of a scan.
-  ///
-  /// @param after number of the issue to continue behind
+  /// Lists the issues of a scan, continuing after the issue number `after`.
   public record ListIssues(String scanId, long after, int max) {}
 
   /// One page of issues.
   ///
-  /// @param bySeverity counts of the whole scan: low, medium, high, critical
+  /// @param bySeverity totals for the entire scan: low, medium, high, critical
   public record Issues(List<Issue> issues, @Nullable Long nextAfter, List<Long> bySeverity) {
     public Issues {
       issues = List.copyOf(issues);
@@ -101,32 +94,27 @@ public final class CatalogScanContract {
     }
   }
 
-  /// The leaves that hold live segments.
   public record ListExtents() {}
 
-  /// The extents that hold live segments.
+  /// The partitions that contain shard files of live segments.
   ///
-  /// @param leaves three hex digits, ascending
-  /// @param objects live object versions in scope of the whole store; of very many about as many
-  /// @param bytes of shards on disk, likewise
+  /// @param partitions three hex digits each, ascending
+  /// @param objects live versions in the entire store; an estimate above 200,000
+  /// @param bytes the stored size of all shards, estimated likewise
   public record Extents(List<String> leaves, long objects, long bytes) {
     public Extents {
       leaves = List.copyOf(leaves);
     }
   }
 
-  /// Asks up to when rows are complete.
   public record GetHorizon() {}
 
-  /// Up to when rows are complete.
-  ///
-  /// @param at whoever lists rows from now on sees all segments that were created until then
+  /// A time such that every later query sees all segments created up to it.
   public record Horizon(Instant at) {}
 
-  /// Live segments of one leaf, by write id; the page is what the scanner compares with every
-  /// origin's names. Includes segments of parts of open uploads (`key` is then the upload's).
+  /// Lists the live segments of a partition by write id, including those of open multipart uploads.
   ///
-  /// @param afterWriteId null: from the first
+  /// @param afterWriteId null for the first page
   public record ListShards(String leaf, @Nullable String afterWriteId, int max) {}
 
   public record ShardRows(List<SegmentRow> segments, @Nullable String nextAfter) {
@@ -135,9 +123,9 @@ public final class CatalogScanContract {
     }
   }
 
-  /// A live segment and whose it is.
+  /// A live segment and the object or upload that owns it.
   ///
-  /// @param created when its version (or part) was committed
+  /// @param created when its version or part was committed
   public record SegmentRow(
       String bucket,
       String bucketClass,
@@ -147,28 +135,25 @@ public final class CatalogScanContract {
       Segment segment,
       Instant created) {}
 
-  /// Coverage: every byte of that extent on those origins was looked at.
+  /// Records that a scan checked an entire partition on these origins. Idempotent.
   ///
-  /// @param at the horizon of the rows that were looked for
   /// @param depth quick, normal or deep
+  /// @param at the [Horizon] of the segments that were checked
   public record NoteVerified(String leaf, List<String> originIds, String depth, Instant at) {
     public NoteVerified {
       originIds = List.copyOf(originIds);
     }
   }
 
-  /// Names that lie on an origin and stand in no row.
+  /// Reports up to 10,000 files on an origin for which a scan found no catalog entry.
   public record NoteUnreferenced(String originId, String leaf, List<String> names) {
     public NoteUnreferenced {
       names = List.copyOf(names);
     }
   }
 
-  /// The orphans among the names.
-  ///
-  /// @param names those that are orphans by now: in no row at all (dead segments included), their
-  ///   attempt's session closed or counter below its low water, and first seen longer ago than the
-  ///   grace
+  /// The reported files that are orphans: no segment, live or deleted, references them, their
+  /// session can no longer commit them, and they were first seen more than the grace period ago.
   public record Orphans(List<String> names) {
     public Orphans {
       names = List.copyOf(names);

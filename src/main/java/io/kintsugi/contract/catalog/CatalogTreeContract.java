@@ -9,11 +9,11 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Federated buckets, what is known of the files in them, and the roots of the origins they lie on,
-/// as the catalog keeps them.
+/// Catalog RPCs for federated buckets (trees), the checksums of their files and the root identities
+/// of their origins.
 public final class CatalogTreeContract {
-  /// CONFLICT (`what=bucket`) if another bucket has the name, PRECONDITION_FAILED if the version is
-  /// not the one that was seen.
+  /// Fails with CONFLICT (`what=bucket`) if a regular bucket has the name, or PRECONDITION_FAILED
+  /// on a version mismatch.
   public static final RpcMethod<PutTree, Tree> SAVE_TREE =
       new RpcMethod<>("catalog.call.save-tree.v1", PutTree.class, Tree.class);
 
@@ -33,10 +33,7 @@ public final class CatalogTreeContract {
 
   public record LoadTrees() {}
 
-  /// All trees.
-  ///
-  /// @param withDeeds names of those to whose keys something was done that has not reached each of
-  ///   their origins
+  /// All trees, and the names of those that have pending write intents.
   public record LoadedTrees(List<Tree> trees, List<String> withDeeds) {
     public LoadedTrees {
       trees = List.copyOf(trees);
@@ -46,7 +43,7 @@ public final class CatalogTreeContract {
 
   public record DropTree(String name) {}
 
-  /// At most 20000 of them.
+  /// Looks up at most 20,000 files.
   public record FindFileRecords(List<FileName> files) {
     public FindFileRecords {
       files = List.copyOf(files);
@@ -55,19 +52,19 @@ public final class CatalogTreeContract {
 
   public record FileName(String originId, String path) {}
 
-  /// Those that there are, in no order.
+  /// The records that exist, in no particular order.
   public record FileRecords(List<FileRecord> records) {
     public FileRecords {
       records = List.copyOf(records);
     }
   }
 
-  /// What was once read of a file.
+  /// The last known checksum of a file.
   ///
-  /// @param sha256 hex, of the bytes that it should have
-  /// @param verified when they were last found so
-  /// @param rotSha256 of the bytes that were found instead, though size and time were the same;
-  ///   null: none were
+  /// @param sha256 the expected checksum in hex
+  /// @param verified when the content last matched it
+  /// @param corruptSha256 a different checksum read while size and modification time were
+  ///     unchanged, or null
   public record FileRecord(
       String originId,
       String path,
@@ -76,15 +73,15 @@ public final class CatalogTreeContract {
       Instant verified,
       @Nullable String rotSha256) {}
 
-  /// A file that was just read. If it bears the size and time of an earlier record but other bytes,
-  /// that record stays and notes the rot.
+  /// Stores the checksum of a file that was just read. If only the checksum differs from the
+  /// existing record, that record is retained and marked corrupt.
   public record SaveFileRecord(String originId, String path, FileStamp stamp, String sha256) {}
 
   public record GetFileRoot(String originId) {}
 
-  /// The root of an origin for plain files as it was when it was registered.
+  /// The identity of a file origin's root directory at registration.
   ///
-  /// @param identity compared, never understood; null: not known yet, or to be learnt anew
+  /// @param identity an opaque value; null if it is unknown or must be detected again
   public record FileRoot(String originId, @Nullable String identity) {}
 
   private CatalogTreeContract() {}

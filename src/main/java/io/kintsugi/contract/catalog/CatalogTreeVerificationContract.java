@@ -9,11 +9,9 @@ import io.kintsugi.core.bus.RpcMethod;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// How far the files of federated buckets are verified, and which were found rotten, as the catalog
-/// keeps it.
+/// Catalog RPCs for the verification progress and the corrupt files of federated buckets.
 public final class CatalogTreeVerificationContract {
-  /// Keeps how far a verification is, and the right to go on with it. CONFLICT (`what=lease`) while
-  /// another node has that.
+  /// Fails with CONFLICT (`what=lease`) while another node holds the verification's lease.
   public static final RpcMethod<SaveVerification, EmptyResponse> SAVE_VERIFICATION =
       new RpcMethod<>(
           "catalog.call.save-verification.v1", SaveVerification.class, EmptyResponse.class);
@@ -22,19 +20,18 @@ public final class CatalogTreeVerificationContract {
       new RpcMethod<>(
           "catalog.call.load-verifications.v1", LoadVerifications.class, Verifications.class);
 
-  /// Records of files in which other bytes were found than they should have.
   public static final RpcMethod<ListRotten, FileRecords> LIST_ROTTEN =
       new RpcMethod<>("catalog.call.list-rotten.v1", ListRotten.class, FileRecords.class);
 
-  /// What a file should have, by the way it was made: it was not read yet. Where it is read later
-  /// and has not, that is rot.
+  /// Stores the checksum of a file that was written but not read back. A later mismatch counts as
+  /// corruption.
   public static final RpcMethod<SaveFileRecord, FileRecord> EXPECT_FILE =
       new RpcMethod<>("catalog.call.expect-file.v1", SaveFileRecord.class, FileRecord.class);
 
-  /// How far a verification is, said by who goes on with it.
+  /// Saves the progress of a verification and acquires or renews its lease.
   ///
-  /// @param holder a node
-  /// @param leaseMillis for how long nobody else may go on; 0: anybody may
+  /// @param holder the node that runs the verification
+  /// @param leaseMillis 0 releases the lease
   public record SaveVerification(String holder, long leaseMillis, Verification verification) {}
 
   public record LoadVerifications() {}
@@ -45,9 +42,9 @@ public final class CatalogTreeVerificationContract {
     }
   }
 
-  /// In the order of origin and path.
+  /// Lists corrupt files by origin and path.
   ///
-  /// @param afterOriginId null: from the beginning
+  /// @param afterOriginId null for the first page
   /// @param max 1 to 1000
   public record ListRotten(@Nullable String afterOriginId, @Nullable String afterPath, int max) {}
 

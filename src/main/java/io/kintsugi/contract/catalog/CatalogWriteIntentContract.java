@@ -8,64 +8,64 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What was done to keys of federated buckets and has not reached each of their origins yet, as the
-/// catalog keeps it. Of a key there is at most one deed, the latest; one that has reached every
-/// origin is forgotten.
+/// Catalog RPCs for write intents: writes and deletes in federated buckets that have not reached
+/// every origin yet. Only the latest intent of a key is stored, and it is deleted once all origins
+/// have applied it.
 public final class CatalogWriteIntentContract {
-  /// Records a deed in place of what was recorded of the key. Asked again, it answers the same.
-  /// CONFLICT (`what=key-busy`) while another one is open and being worked on, NOT_FOUND
-  /// (`what=bucket`) without the tree.
+  /// Stores an intent, replacing the key's previous one. Idempotent by id. Fails with CONFLICT
+  /// (`what=key-busy`) while another intent is in progress, or NOT_FOUND (`what=bucket`).
   public static final RpcMethod<OpenDeed, Deed> OPEN_DEED =
       new RpcMethod<>("catalog.call.open-deed.v1", OpenDeed.class, Deed.class);
 
-  /// The deed took place everywhere: it is forgotten, and what was written is known by its hash.
-  /// Does nothing if it is not the latest of its key any more.
+  /// Deletes a fully applied intent and stores the checksums of the written files. Has no effect if
+  /// the intent was superseded.
   public static final RpcMethod<SettleDeed, EmptyResponse> SETTLE_DEED =
       new RpcMethod<>("catalog.call.settle-deed.v1", SettleDeed.class, EmptyResponse.class);
 
-  /// The deed took place, and some places are left; answered once the journal has it.
+  /// Retains an intent that took effect but still has pending replicas. Responds once it is
+  /// journaled.
   public static final RpcMethod<SettleDeed, EmptyResponse> KEEP_DEED =
       new RpcMethod<>("catalog.call.keep-deed.v1", SettleDeed.class, EmptyResponse.class);
 
-  /// The deed did not take place: what was recorded of the key before it holds again.
+  /// Discards an intent that did not take effect and restores the key's previous intent.
   public static final RpcMethod<UndoDeed, EmptyResponse> UNDO_DEED =
       new RpcMethod<>("catalog.call.undo-deed.v1", UndoDeed.class, EmptyResponse.class);
 
   public static final RpcMethod<FindDeeds, Deeds> FIND_DEEDS =
       new RpcMethod<>("catalog.call.find-deeds.v1", FindDeeds.class, Deeds.class);
 
-  /// Hands out deeds with a place on one of these origins, each to one asker for a minute.
+  /// Claims, for one minute, due intents that are open or have a pending replica on one of the
+  /// given origins.
   public static final RpcMethod<ClaimDeeds, Deeds> CLAIM_DEEDS =
       new RpcMethod<>("catalog.call.claim-deeds.v1", ClaimDeeds.class, Deeds.class);
 
-  /// What an earlier life of a node left open is handed out at once.
+  /// Makes the intents left open by a node's earlier processes claimable immediately.
   public static final RpcMethod<ReleaseDeeds, EmptyResponse> RELEASE_DEEDS =
       new RpcMethod<>("catalog.call.release-deeds.v1", ReleaseDeeds.class, EmptyResponse.class);
 
-  /// Those of one tree, by key.
+  /// Lists the intents of one tree by key.
   public static final RpcMethod<ListDeeds, Deeds> LIST_DEEDS =
       new RpcMethod<>("catalog.call.list-deeds.v1", ListDeeds.class, Deeds.class);
 
-  /// Where a deed has not arrived.
+  /// A replica to which an intent has not been applied yet.
   ///
-  /// @param seen the origin told what was there before the deed; else it was silent
-  /// @param stamp of what was there before the deed, as far as known; null of a place that was
-  ///   seen: nothing was
-  /// @param target the deed itself writes there
+  /// @param observed whether the origin reported the file's state before the write
+  /// @param fingerprint the file's last known state before the write; if null and `observed`, the
+  ///     file did not exist
+  /// @param target whether the original write goes to this replica
   public record Place(
       String originId, String path, boolean seen, @Nullable FileStamp stamp, boolean target) {}
 
-  /// What was done to a key.
+  /// A write or delete of one key.
   ///
   /// @param id 32 hex digits
   /// @param kind `written` or `deleted`
-  /// @param sha256 hex, of what was written
-  /// @param made by the catalog's clock
-  /// @param open nobody knows yet whether it took place
-  /// @param places where it has not arrived
-  /// @param before the places of the deed before it, which hold again if this one did not take
-  ///   place
-  /// @param beforeMade null: there was none
+  /// @param sha256 the checksum of the written content in hex
+  /// @param createdAt taken from the catalog's clock
+  /// @param open whether it is still unknown if the operation took effect
+  /// @param previousReplicas the pending replicas of the previous intent, which apply again if this
+  ///     one is undone
+  /// @param previousCreatedAt null if there was no previous intent
   public record Deed(
       String id,
       String tree,
@@ -87,11 +87,11 @@ public final class CatalogWriteIntentContract {
     }
   }
 
-  /// A deed to be recorded before it is done.
+  /// An intent to store before the operation starts.
   ///
-  /// @param open whether it may come to nothing
-  /// @param node on which it is being done
-  /// @param life of that node's process; null: lives are not told apart
+  /// @param open whether the operation may still be undone
+  /// @param node the node that performs it
+  /// @param processInstanceId the id of that node's process, or null if unknown
   public record OpenDeed(
       String id,
       String tree,
@@ -108,11 +108,10 @@ public final class CatalogWriteIntentContract {
     }
   }
 
-  /// How far a deed has come.
+  /// The progress of an intent.
   ///
-  /// @param places that are left
-  /// @param written files that bear the new content now
-  /// @param restMillis for how long nobody is to be handed it
+  /// @param written the files that now have the new content
+  /// @param backoffMillis the delay before the intent can be claimed again
   public record SettleDeed(
       String id,
       String tree,
@@ -128,7 +127,7 @@ public final class CatalogWriteIntentContract {
 
   public record UndoDeed(String id, String tree, String key) {}
 
-  /// At most 20000 keys.
+  /// Looks up at most 20,000 keys.
   public record FindDeeds(String tree, List<String> keys) {
     public FindDeeds {
       keys = List.copyOf(keys);
@@ -141,9 +140,7 @@ public final class CatalogWriteIntentContract {
     }
   }
 
-  /// A node that begins anew.
-  ///
-  /// @param life of the node's process now; all others are over
+  /// Identifies the current process of a node; its other processes have exited.
   public record ReleaseDeeds(String node, String life) {}
 
   public record ListDeeds(String tree, @Nullable String afterKey, int max) {}

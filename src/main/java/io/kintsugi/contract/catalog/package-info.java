@@ -1,4 +1,4 @@
-/// Describe this package.
+/// The event bus API of the catalog, with one contract class per subject.
 @NullMarked
 package io.kintsugi.contract.catalog;
 

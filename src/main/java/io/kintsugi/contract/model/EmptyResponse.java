@@ -1,4 +1,4 @@
 package io.kintsugi.contract.model;
 
-/// An answer that says only that it was done.
+/// The response of a request that returns no data.
 public record EmptyResponse() {}

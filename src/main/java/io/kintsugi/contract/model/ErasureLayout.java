@@ -1,9 +1,9 @@
 package io.kintsugi.contract.model;
 
-/// How many shards a segment is cut into: `k` of data, `m` of parity. `k = 1` is plain copies.
+/// The erasure coding parameters of a segment. `k = 1` means replication.
 ///
-/// @param k 1 to 16
-/// @param m 0 to 8
+/// @param k the number of data shards, 1 to 16
+/// @param m the number of parity shards, 0 to 8
 public record ErasureLayout(int k, int m) {
   public ErasureLayout {
     if (k < 1 || k > 16 || m < 0 || m > 8) {
@@ -11,7 +11,6 @@ public record ErasureLayout(int k, int m) {
     }
   }
 
-  /// How many shards in all.
   public int shards() {
     return k + m;
   }

@@ -1,6 +1,6 @@
 package io.kintsugi.contract.model;
 
-/// What a scan found wrong with an object.
+/// The kinds of problem that a scan reports for an object.
 public enum IssueType {
   MISSING_SHARDS("MissingShards"),
   CORRUPT_SHARDS("CorruptShards"),

@@ -4,11 +4,11 @@ import java.time.Instant;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// What is known of an object besides its bytes.
+/// The metadata of an object version.
 ///
-/// @param etag without quotes: MD5 in hex, or `<md5>-<parts>` for multipart uploads
-/// @param headers stored response headers in lower case (cache-control, content-disposition, ...)
-/// @param metadata user metadata, names in lower case without `x-amz-meta-`
+/// @param etag the unquoted hex MD5, or `<md5>-<parts>` for multipart uploads
+/// @param headers stored response headers such as `cache-control`, with lower-case names
+/// @param metadata user metadata, with lower-case names and no `x-amz-meta-` prefix
 public record ObjectInfo(
     long sizeBytes,
     String etag,

@@ -1,9 +1,8 @@
 package io.kintsugi.contract.model;
 
-/// Where in a pack a shard lies: a file that many small shards share, each as header, blocks and
-/// footer without the gap that a file of its own has behind the header.
+/// The position of a shard in a pack, a file shared by many small shards. A packed shard consists
+/// of header, blocks and footer, without the header padding of a standalone shard file.
 ///
-/// @param pack `packs/<session id>-<n>`
-/// @param offset of its header in the pack, a multiple of 64
-/// @param sizeBytes of the shard there
+/// @param pack the path `packs/<session id>-<n>`
+/// @param offset the byte offset of the shard header, a multiple of 64
 public record PackLocation(String pack, long offset, long sizeBytes) {}

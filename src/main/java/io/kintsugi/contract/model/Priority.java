@@ -3,7 +3,8 @@ package io.kintsugi.contract.model;
 import java.util.Locale;
 import java.util.Optional;
 
-/// How urgent a scan or heal is; later means more urgent, and the ordinal is the seed's number.
+/// The urgency of a scan or heal, in ascending order. The ordinal is the numeric priority in the
+/// API.
 public enum Priority {
   LOW("Low"),
   NORMAL("Normal"),
@@ -17,12 +18,12 @@ public enum Priority {
     this.label = label;
   }
 
-  /// The word used in REST bodies.
+  /// Returns the value used in REST bodies.
   public String label() {
     return label;
   }
 
-  /// Reads the word in any case.
+  /// Parses a label, ignoring case.
   public static Optional<Priority> parse(String word) {
     for (var p : values()) {
       if (p.label.toLowerCase(Locale.ROOT).equals(word.toLowerCase(Locale.ROOT))) {

@@ -2,15 +2,16 @@ package io.kintsugi.contract.model;
 
 import java.util.List;
 
-/// The unit of coding, placement, scan and heal: an object version is an ordered list of these.
+/// A contiguous range of an object version, and the unit of erasure coding, placement, scanning and
+/// healing.
 ///
-/// @param ordinal place in the version, from 0
-/// @param writeId 32 hex digits, fresh for every write
-/// @param offset of its first byte in the object (in the part, for parts)
-/// @param layout the geometry it was written with, which may be less than its bucket's
-/// @param footerSha256 hex, of the footer that all its shards share
-/// @param shardSha256 hex, of each shard's header and blocks, by index
-/// @param shardBytes size of each shard's file
+/// @param ordinal the position in the version, from 0
+/// @param writeId 32 hex digits, unique to each write
+/// @param offset the byte offset in the object, or in the part for an uploaded part
+/// @param layout the layout as written, which may be narrower than the bucket's
+/// @param footerSha256 the hex digest of the footer, which is identical in all shards
+/// @param shardSha256 the hex digest of each shard's header and blocks, by shard index
+/// @param shardBytes the size of each shard file
 public record Segment(
     int ordinal,
     String writeId,
@@ -27,7 +28,6 @@ public record Segment(
     locations = List.copyOf(locations);
   }
 
-  /// The same, but its shards lie elsewhere.
   public Segment withLocations(List<ShardLocation> elsewhere) {
     return new Segment(
         ordinal,

@@ -1,6 +1,7 @@
 package io.kintsugi.contract.model;
 
-/// How bad an issue is: none to spare is critical, one is high, more is medium, orphans are low.
+/// The severity of an issue by remaining redundancy: critical with no spare shard, high with one
+/// and medium with more. Orphans are low.
 public enum Severity {
   LOW("Low"),
   MEDIUM("Medium"),
@@ -17,8 +18,8 @@ public enum Severity {
     return label;
   }
 
-  /// The severity of damage after which `spare` further losses can be survived; negative means the
-  /// data cannot be rebuilt now.
+  /// Returns the severity for a segment that can survive `spare` more shard losses. A negative
+  /// value means that it cannot currently be reconstructed.
   public static Severity ofSpare(int spare) {
     if (spare <= 0) {
       return CRITICAL;

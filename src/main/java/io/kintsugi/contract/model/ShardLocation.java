@@ -2,14 +2,16 @@ package io.kintsugi.contract.model;
 
 import org.jspecify.annotations.Nullable;
 
-/// Where one shard of a segment lies.
+/// The storage location of one shard of a segment.
 ///
-/// @param index shard index, 0 to k+m-1
-/// @param attemptId the id of the put, heal or move that wrote it: 32 hex digits; the last part of
-///   its name
-/// @param incarnation of the origin when it was written; a row with another one counts as missing
-/// @param landed false if it was never flushed there: a heal row is due
-/// @param packed null: a file of its own
+/// @param index the shard index, 0 to k+m-1
+/// @param attemptId the id of the put, heal or move that wrote the shard: 32 hex digits, which end
+///     its file name
+/// @param incarnation the origin's incarnation at write time; the shard counts as missing once it
+///     changes
+/// @param durable false if the origin never confirmed a flush, in which case the shard needs
+///     healing
+/// @param packed the position in a pack, or null for a standalone file
 public record ShardLocation(
     int index,
     String attemptId,
@@ -17,7 +19,7 @@ public record ShardLocation(
     String incarnation,
     boolean landed,
     @Nullable PackLocation packed) {
-  /// A shard in a file of its own.
+  /// Creates the location of a standalone shard file.
   public ShardLocation(
       int index, String attemptId, String originId, String incarnation, boolean landed) {
     this(index, attemptId, originId, incarnation, landed, null);

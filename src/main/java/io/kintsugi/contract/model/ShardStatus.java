@@ -1,25 +1,24 @@
 package io.kintsugi.contract.model;
 
-/// What is known of one shard where the catalog says it lies. Unknown is never healthy; only
-/// [#MISSING], [#CORRUPT], [#STALE] and [#ABSENT] may start a heal.
+/// The result of checking a shard at its catalog location. An unknown status never counts as
+/// healthy, and only [#MISSING], [#CORRUPT], [#STALE] and [#ABSENT] may trigger a heal.
 public enum ShardStatus {
-  /// Read and verified, as deep as the scan's mode goes.
+  /// Verified to the depth of the scan mode.
   HEALTHY,
-  /// Not there, on an origin whose marker verified after the look.
+  /// Not found, and the origin's marker was still valid after the check.
   MISSING,
-  /// There, read, and wrong.
+  /// Readable, but failed verification.
   CORRUPT,
-  /// Sound in itself, but of another write.
+  /// Intact, but belongs to a different write.
   STALE,
-  /// It, or its origin, has been out of reach longer than `rebuild_after`; or its origin was
-  /// declared lost.
+  /// Unreachable for longer than `rebuild_after`, or on an origin that is marked lost.
   ABSENT,
-  /// Its origin did not answer, or answered with an I/O error.
+  /// The origin did not respond or returned an I/O error.
   UNREACHABLE,
-  /// Could not be judged, for instance because it was sealed with a key this node does not have.
+  /// Not verifiable, for example because this node lacks the key that sealed the shard.
   UNKNOWN;
 
-  /// True if this much is enough to mend the shard.
+  /// Returns whether this status justifies a heal.
   public boolean isDamage() {
     return this == MISSING || this == CORRUPT || this == STALE || this == ABSENT;
   }

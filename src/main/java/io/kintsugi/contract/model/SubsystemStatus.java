@@ -3,10 +3,9 @@ package io.kintsugi.contract.model;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
-/// How one part of the node is: a word of Idle, Scanning, Healing, Running, Paused, Stopped,
+/// The status of one subsystem of a node: Idle, Scanning, Healing, Running, Paused, Stopped or
 /// Failed.
 public record SubsystemStatus(
     String name, String status, Instant lastCheck, @Nullable String errorMessage) {
-  /// The question for it.
   public record Ask() {}
 }

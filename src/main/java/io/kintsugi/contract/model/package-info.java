@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Value types shared by several bus contracts.
 @NullMarked
 package io.kintsugi.contract.model;
 

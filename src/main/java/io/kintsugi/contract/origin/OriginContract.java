@@ -12,12 +12,15 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// The places where shards lie. Calls that end in one place are sent `at` an origin's id.
+/// Bus API for shard origins: state, placement, and reading, writing and verifying shards.
+///
+/// Shard, pack and partition calls are addressed to one origin with `at(originId)`. They fail with
+/// UNAVAILABLE if the origin's marker is not verified or the request names another incarnation.
 public final class OriginContract {
   public static final Topic<OriginState> ORIGIN_CHANGED =
       new Topic<>("origin.event.origin-changed.v1", OriginState.class);
 
-  /// Of an origin that is watched. A hint: what it says may be out of date, and may be missed.
+  /// Published by watched origins. Events are hints: they can be stale or lost.
   public static final Topic<FilesChanged> FILES_CHANGED =
       new Topic<>("origin.event.files-changed.v1", FilesChanged.class);
 
@@ -26,7 +29,7 @@ public final class OriginContract {
   public static final RpcMethod<CheckOrigin, OriginState> CHECK_ORIGIN =
       new RpcMethod<>("origin.call.check-origin.v1", CheckOrigin.class, OriginState.class);
 
-  /// Makes a blank origin usable under a new incarnation: what lay on it counts as missing.
+  /// Initializes a blank origin with a new incarnation. Its previous shards then count as missing.
   public static final RpcMethod<ReplaceOrigin, OriginState> REPLACE_ORIGIN =
       new RpcMethod<>(
           "origin.call.replace-origin.v1", ReplaceOrigin.class, OriginState.class, 310_000);
@@ -34,57 +37,57 @@ public final class OriginContract {
   public static final RpcMethod<Place, Placement> PLACE =
       new RpcMethod<>("origin.call.place.v1", Place.class, Placement.class);
 
-  /// `at` an origin; ask with [io.kintsugi.core.bus.MessageBus#askWhile]. The answer means flushed.
+  /// Writes one shard file and responds once it is durable. The call lasts as long as its stream,
+  /// so callers must not use a fixed timeout.
   public static final RpcMethod<WriteShard, ShardWritten> WRITE_SHARD =
       new RpcMethod<>("origin.call.write-shard.v1", WriteShard.class, ShardWritten.class);
 
-  /// `at` an origin: small shards of any segments. The answer means flushed; each is told by
-  /// itself, so one that failed does not spoil the others.
+  /// Writes small shards of any segments and responds once they are durable. Each record succeeds
+  /// or fails independently.
   public static final RpcMethod<WriteRecords, RecordsWritten> WRITE_RECORDS =
       new RpcMethod<>("origin.call.write-records.v1", WriteRecords.class, RecordsWritten.class);
 
-  /// `at` an origin: small shards out of packs, each whole.
+  /// Reads complete small shards from packs.
   public static final RpcMethod<ReadRecords, RecordsRead> READ_RECORDS =
       new RpcMethod<>("origin.call.read-records.v1", ReadRecords.class, RecordsRead.class);
 
-  /// `at` an origin. Answers once the file is open; the bytes follow on the ticket's stream.
+  /// Responds once the shard is open. The data follows on the ticket's stream.
   public static final RpcMethod<ReadShard, ShardOpened> READ_SHARD =
       new RpcMethod<>("origin.call.read-shard.v1", ReadShard.class, ShardOpened.class);
 
-  /// `at` an origin: one shard, for read-backs and heals.
+  /// Verifies one shard. Used by read-back checks and heals.
   public static final RpcMethod<VerifyShard, ShardFinding> VERIFY_SHARD =
       new RpcMethod<>(
           "origin.call.verify-shard.v1", VerifyShard.class, ShardFinding.class, 3_600_000);
 
-  /// `at` an origin: the leaves that exist, ascending.
+  /// Lists the existing partitions in ascending order.
   public static final RpcMethod<ListLeaves, Leaves> LIST_LEAVES =
       new RpcMethod<>("origin.call.list-leaves.v1", ListLeaves.class, Leaves.class);
 
-  /// `at` an origin: the packs that exist, ascending by name.
+  /// Lists the existing packs, ordered by name.
   public static final RpcMethod<ListPacks, Packs> LIST_PACKS =
       new RpcMethod<>("origin.call.list-packs.v1", ListPacks.class, Packs.class);
 
-  /// `at` an origin: whose shards a pack holds, by their headers alone, a page at a time. That a
-  /// shard is told says nothing of what follows its header.
+  /// Lists one page of the shards in a pack. Only headers are checked, so a listed shard may still
+  /// be corrupt.
   public static final RpcMethod<ListPacked, PackedShards> LIST_PACKED =
       new RpcMethod<>("origin.call.list-packed.v1", ListPacked.class, PackedShards.class, 30_000);
 
-  /// `at` an origin: shards of one pack that the asker expects there.
+  /// Verifies the shards that the caller expects in one pack.
   public static final RpcMethod<VerifyRecords, RecordFindings> VERIFY_RECORDS =
       new RpcMethod<>(
           "origin.call.verify-records.v1", VerifyRecords.class, RecordFindings.class, 120_000);
 
-  /// `at` an origin: every name in one leaf. Answers when the look begins; findings follow on the
-  /// ticket's stream, one JSON [ShardFinding] a line, names ascending, and at the end one JSON
-  /// [ExtentEnd]. The stream is never silent while work goes on.
+  /// Verifies every shard file in one partition and responds when verification starts. The ticket's
+  /// stream carries one JSON [ShardFinding] per line, ordered by name, and then a
+  /// [PartitionSummary]. Spaces are sent as keepalives.
   public static final RpcMethod<VerifyExtent, EmptyResponse> VERIFY_EXTENT =
       new RpcMethod<>("origin.call.verify-extent.v1", VerifyExtent.class, EmptyResponse.class);
 
-  /// Shards that somebody else than this store touched, once things have come to rest.
+  /// A debounced batch of shard files that another process changed.
   ///
-  /// @param changed have another content, or were not there before
-  /// @param vanished are not there any more
-  /// @param unsure folders below which more happened than can be told
+  /// @param changed files that were created or modified
+  /// @param overflowed directories for which events were lost
   public record FilesChanged(
       String originId,
       String incarnation,
@@ -106,17 +109,15 @@ public final class OriginContract {
     }
   }
 
-  /// An origin as it is now.
+  /// The current state of an origin.
   ///
   /// @param kind local, nfs, smb, s3 or sftp
-  /// @param health healthy, degraded, unhealthy or unknown
-  /// @param marker ours, new, blank, foreign, unreadable or key-mismatch; only `ours` may be
-  ///   written
-  /// @param incarnation 16 hex digits; null before its first marker
-  /// @param domain failure domain: no two shards of a segment share one
-  /// @param reason why it is not healthy, for a person
-  /// @param braked why nothing is written or removed there; null: not braked
-  /// @param flags what hampers it: `hung`, `full`, `read-only`, `misconfigured`, `draining`
+  /// @param marker the result of the ownership check; only an owned origin may be written
+  /// @param incarnation 16 hex digits, or null before the first marker is written
+  /// @param domain the failure domain; no two shards of a segment share one
+  /// @param reason a human-readable explanation if the origin is not healthy
+  /// @param safeModeReason why shard writes and deletions are blocked, or null if they are not
+  /// @param flags any of `hung`, `full`, `read-only`, `misconfigured` and `draining`
   public record OriginState(
       String id,
       String kind,
@@ -144,7 +145,7 @@ public final class OriginContract {
     public static final String DRAINING = "draining";
 
     public OriginState {
-      // A node of an earlier version tells none.
+      // Older nodes send no flags.
       flags = flags == null ? List.of() : List.copyOf(flags);
     }
   }
@@ -153,13 +154,14 @@ public final class OriginContract {
 
   public record ReplaceOrigin(String originId) {}
 
-  /// Where to put `count` shards: distinct failure domains, only origins that can be written now.
+  /// Requests writable origins in distinct failure domains for `count` shards.
   ///
-  /// @param avoid origins not to use (they hold a shard of the same segment, or just failed)
-  /// @param strategy empty: that of the pool
-  /// @param spread a number that differs per segment, so that parity load spreads
-  /// @param sizeBytes of a shard, as far as the strategy goes by it; null: `shardBytes`
-  /// @param repair it is for shards that are mended or moved, which no pool is too small for
+  /// @param avoid origins to exclude, because they hold a shard of the segment or have just failed
+  /// @param strategy the placement strategy, or empty for the pool's default
+  /// @param shardBytes the free space that each shard needs
+  /// @param seed differs per segment, so that parity shards are spread evenly
+  /// @param sizeBytes the shard size for size-based placement, or null to use `shardBytes`
+  /// @param repair true for heals and moves, which ignore the pool's minimum of healthy origins
   public record Place(
       int count,
       List<String> avoid,
@@ -172,19 +174,20 @@ public final class OriginContract {
       avoid = List.copyOf(avoid);
     }
 
-    /// For shards that are written for the first time.
+    /// Creates a request for newly written shards.
     public Place(int count, List<String> avoid, String strategy, long shardBytes, long spread) {
       this(count, avoid, strategy, shardBytes, spread, null, null);
     }
   }
 
-  /// Where shards may go.
+  /// The origins chosen for a segment.
   ///
-  /// @param origins at most `count`, in shard order; fewer if fewer can be written
-  /// @param members how many origins are configured in all
-  /// @param full how many more there would be if those that are full had room; null if not told
-  /// @param acks how many copies are enough where every origin is to have one: so many must be
-  ///   flushed, and so many must stay; null: as the layout says
+  /// @param origins in shard order; fewer than requested if too few are writable
+  /// @param poolSize the number of configured shard origins
+  /// @param fullDomains the number of failure domains skipped only for lack of space, or null if
+  ///     unknown
+  /// @param requiredAcks with the Replicated strategy, how many copies must become and remain
+  ///     durable; null if the layout decides
   public record Placement(
       List<OriginRef> origins, int members, @Nullable Integer full, @Nullable Integer acks) {
     public Placement {
@@ -194,65 +197,67 @@ public final class OriginContract {
 
   public record OriginRef(String originId, String incarnation) {}
 
-  /// Create-new under that name; the bytes are the whole file (header area, blocks, footer). Fails
-  /// with CONFLICT if the name exists, STORAGE_ERROR if full, UNAVAILABLE if the origin must not be
-  /// written now. A write that does not end well leaves at most an unfinished name that no row
-  /// points to.
+  /// Creates a shard file from a stream of its header area, blocks and footer.
   ///
-  /// @param incarnation must be the origin's own
-  /// @param name `objects/<leaf>/<write id>.<index>.<attempt id>`
+  /// Fails with CONFLICT if the name exists, STORAGE_ERROR if the origin is full and UNAVAILABLE if
+  /// it is not writable. A failed write leaves at most an orphan file.
+  ///
+  /// @param name `objects/<partition>/<write id>.<index>.<attempt id>`
   public record WriteShard(String name, String incarnation, long sizeBytes, StreamOffer body) {}
 
   public record ShardWritten(long sizeBytes) {}
 
-  /// At most 4 MiB in all.
+  /// A batch of small shards, at most 4 MiB in total.
   public record WriteRecords(String incarnation, List<ShardRecord> records) {
     public WriteRecords {
       records = List.copyOf(records);
     }
   }
 
-  /// A whole small shard: header of 128 bytes, blocks and footer, nothing between them.
+  /// A complete small shard: a 128-byte header, blocks and footer without padding.
   ///
-  /// @param name `objects/<leaf>/<write id>.<index>.<attempt id>`: its name if it becomes a file
+  /// @param name the path to use if the shard is stored as a standalone file
   public record ShardRecord(String name, InlineBytes bytes) {}
 
-  /// What became of each record, in the order in which they were asked for.
+  /// One result per record, in request order.
   public record RecordsWritten(List<RecordWritten> records) {
     public RecordsWritten {
       records = List.copyOf(records);
     }
   }
 
-  /// What became of one record.
+  /// The result of writing one record.
   ///
-  /// @param packed where it lies; null: in a file of its own under its name, or nowhere
-  /// @param failedCode null if it is flushed; else the name of a failure code
+  /// @param packLocation null if the record was stored as a standalone file or the write failed
+  /// @param failureCode the name of a failure code, or null if the record is durable
   public record RecordWritten(
       @Nullable PackLocation packed, @Nullable String failedCode, @Nullable String failedText) {}
 
-  /// Asks for records at their places, at most 4 MiB in all.
+  /// The pack locations to read, at most 4 MiB in total.
   public record ReadRecords(String incarnation, List<PackLocation> places) {
     public ReadRecords {
       places = List.copyOf(places);
     }
   }
 
-  /// The bytes at each place, in the order in which they were asked for; none where they could not
-  /// be read whole, which says nothing of the shard. Nothing was verified.
+  /// Unverified records in request order. An entry is empty if it could not be read completely,
+  /// which does not prove that the shard is damaged.
   public record RecordsRead(List<InlineBytes> records) {
     public RecordsRead {
       records = List.copyOf(records);
     }
   }
 
-  /// Fails with NOT_FOUND only if the marker verified after the failed open, else UNAVAILABLE.
-  /// Offsets and sizes of a packed shard are those it would have in a file of its own.
+  /// Reads a range of a shard. Offsets and sizes of a packed shard are those of the equivalent
+  /// standalone file.
   ///
-  /// @param packed null: a file of its own
-  /// @param uncached it is read once, in its whole length: where the origin can, past the page
-  ///   cache, in larger pieces
-  /// @param lastResort there is no other source: it is read also while this origin is spared reads
+  /// A missing file is reported as NOT_FOUND only if the marker verifies afterwards, and otherwise
+  /// as UNAVAILABLE.
+  ///
+  /// @param packLocation null for a standalone file
+  /// @param uncached whether to bypass the page cache and use larger reads, for data that is read
+  ///     once
+  /// @param lastResort whether to bypass the circuit breaker because there is no other source
   public record ReadShard(
       String name,
       String incarnation,
@@ -265,48 +270,45 @@ public final class OriginContract {
 
   public record ShardOpened(long sizeBytes) {}
 
-  /// How deep to look.
+  /// How much of a shard is verified. Each level includes the previous ones.
   public enum Depth {
-    /// Names and sizes only; no byte of a shard is read.
+    /// Checks name and size without reading the shard.
     QUICK,
-    /// Header and footer too.
+    /// Checks header and footer.
     NORMAL,
-    /// Every block, with CRC and identity.
+    /// Checks the CRC and identity of every block.
     DEEP,
-    /// Also SHA-256 of the whole shard against the manifest.
+    /// Checks the SHA-256 of the shard against the manifest.
     FORENSIC
   }
 
-  /// One shard to look at.
+  /// Requests verification of one shard.
   ///
-  /// @param packed null: a file of its own
-  /// @param bytesPerSecond 0: no bound
+  /// @param packLocation null for a standalone file
+  /// @param bytesPerSecond the read rate limit, or 0 for none
   public record VerifyShard(
       String name,
       String incarnation,
       Depth depth,
       @Nullable PackLocation packed,
       long bytesPerSecond) {
-    /// A shard looked at as fast as that goes.
     public VerifyShard(
         String name, String incarnation, Depth depth, @Nullable PackLocation packed) {
       this(name, incarnation, depth, packed, 0);
     }
 
-    /// A shard in a file of its own.
     public VerifyShard(String name, String incarnation, Depth depth) {
       this(name, incarnation, depth, null);
     }
   }
 
-  /// What one name was found to be. It is judged by itself and its name; the asker compares size
+  /// The result of verifying a shard against its own name and checksums. The caller compares size
   /// and footer with the catalog.
   ///
-  /// @param manifestOnly the damage is in header or footer alone: every block is sound (only known
-  ///   from DEEP on)
-  /// @param manifestMissing the footer is not there at all
-  /// @param footerSha256 hex, from NORMAL on, if it was read and verified
-  /// @param readBytes bytes read to find this out
+  /// @param manifestOnly whether only header or footer is damaged; requires at least DEEP
+  /// @param manifestMissing whether the footer is missing entirely
+  /// @param footerSha256 the hex digest of a verified footer; requires at least NORMAL
+  /// @param readBytes the bytes read during verification
   public record ShardFinding(
       String name,
       long sizeBytes,
@@ -319,39 +321,38 @@ public final class OriginContract {
 
   public record ListPacks(String incarnation) {}
 
-  /// The packs that exist on an origin.
   public record Packs(List<Pack> packs) {
     public Packs {
       packs = List.copyOf(packs);
     }
   }
 
-  /// A pack as it lies there.
+  /// A pack file.
   ///
   /// @param name `packs/<session id>-<n>`
-  /// @param open this process may still append to it
+  /// @param open whether this process may still append to the pack
   public record Pack(String name, long sizeBytes, boolean open) {}
 
-  /// Asks what lies in a pack.
+  /// Requests one page of a pack's contents.
   ///
-  /// @param fromOffset 0, or what the page before said
+  /// @param fromOffset 0, or the previous page's `nextOffset`
   public record ListPacked(String pack, String incarnation, long fromOffset) {}
 
-  /// One page of a pack, ascending by offset.
+  /// One page of a pack's contents, ordered by offset.
   ///
-  /// @param nextOffset null if this was the last page
+  /// @param nextOffset null on the last page
   public record PackedShards(List<PackedShard> shards, @Nullable Long nextOffset) {
     public PackedShards {
       shards = List.copyOf(shards);
     }
   }
 
-  /// A shard in a pack, as its header says; the pack is long enough for it.
+  /// A shard with a valid header whose declared size fits within its pack.
   public record PackedShard(String writeId, int shardIndex, long offset, long sizeBytes) {}
 
-  /// Asks for a look at shards of one pack, ascending by offset.
+  /// Requests verification of records in one pack, which must be ordered by offset.
   ///
-  /// @param bytesPerSecond pace of this look, 0 for none
+  /// @param bytesPerSecond the read rate limit, or 0 for none
   public record VerifyRecords(
       String pack,
       String incarnation,
@@ -363,18 +364,18 @@ public final class OriginContract {
     }
   }
 
-  /// A shard that a row says to lie in the pack.
+  /// A packed shard as recorded in the catalog.
   ///
-  /// @param name holds its write id and index
-  /// @param footerSha256 hex
+  /// @param name the shard name, which contains write id and index
+  /// @param footerSha256 hex encoded
   public record ExpectedRecord(String name, long offset, long sizeBytes, String footerSha256) {}
 
-  /// What is wrong in a pack.
+  /// The problems found in a pack.
   ///
-  /// @param findings of those that are not healthy, by their names
-  /// @param markerVerified the origin was still ours after the look; if not, nothing may be called
-  ///   missing
-  /// @param readBytes bytes read to find this out
+  /// @param findings only the shards that are not healthy
+  /// @param markerVerified whether the marker verified afterwards; if not, no shard may be treated
+  ///     as missing
+  /// @param readBytes the bytes read during verification
   public record RecordFindings(
       List<ShardFinding> findings, boolean markerVerified, long readBytes) {
     public RecordFindings {
@@ -384,26 +385,24 @@ public final class OriginContract {
 
   public record ListLeaves(String incarnation) {}
 
-  /// The leaves that exist on an origin.
-  ///
-  /// @param leaves three hex digits each
+  /// The partition directories of an origin, each named by three hex digits.
   public record Leaves(List<String> leaves) {
     public Leaves {
       leaves = List.copyOf(leaves);
     }
   }
 
-  /// Asks for a look at every name of one leaf.
+  /// Requests verification of all shard files in a partition.
   ///
-  /// @param bytesPerSecond pace of this look, 0 for none
+  /// @param bytesPerSecond the read rate limit, or 0 for none
   public record VerifyExtent(
       String leaf, String incarnation, Depth depth, long bytesPerSecond, StreamTicket into) {}
 
-  /// The last line of a look at an extent.
+  /// The last line of a partition verification stream.
   ///
-  /// @param markerVerified the origin was still ours after the look; if not, no name may be called
-  ///   missing
-  /// @param end always true: tells this line from a finding
+  /// @param end always true; distinguishes this line from a finding
+  /// @param markerVerified whether the marker verified afterwards; if not, no shard may be treated
+  ///     as missing
   public record ExtentEnd(boolean end, boolean markerVerified, long names, long readBytes) {}
 
   private OriginContract() {}

@@ -3,7 +3,7 @@ package io.kintsugi.contract.origin;
 import java.util.Map;
 import java.util.TreeSet;
 
-/// Credentials on their way to where they are wrapped. What becomes text of them is their names.
+/// The plaintext credentials of an origin, by name. [#toString] omits the values.
 public record OriginCredentials(Map<String, String> values) {
   public static final OriginCredentials NONE = new OriginCredentials(Map.of());
 

@@ -3,22 +3,20 @@ package io.kintsugi.contract.origin;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// What an origin is and what it may be used for, as an operator says it. It holds no secret.
+/// The operator's configuration of one origin. It contains no credentials.
 ///
 /// @param kind local, nfs, smb, sftp or s3
-/// @param settings where it is, in the words of its kind: `path`; `host`, `share`; `bucket` and so
-///   on. Credentials stand here only as names of files or of environment variables
-/// @param priority lower is preferred
-/// @param domain failure domain: no two shards of a segment share one
-/// @param enabled it is used at all
-/// @param reserveBytes room that shards leave free
-/// @param capacityBytes no more of ours than this lies there; 0: as much as fits
-/// @param costPerGb of a month, in whatever currency all origins are said in
-/// @param sizeThresholdBytes SizeBased puts shards of at least this size here; null: it is for
-///   those that are too small for all others
-/// @param weight its share under ConsistentHash, in proportion to those of the others
-/// @param role `files`: it holds plain files of others, which are shown as they are, and never a
-///   shard; null or `shards`: it holds shards and nothing else
+/// @param settings the connection settings listed in [OriginKind]
+/// @param priority lower values are preferred
+/// @param domain the failure domain; no two shards of a segment share one
+/// @param reserveBytes free space that shard writes must not use
+/// @param capacityBytes the most data to store on the origin, or 0 for no limit
+/// @param costPerGb the monthly cost, in the same currency for all origins
+/// @param sizeThresholdBytes the smallest shard that SizeBased places here; null for the lowest
+///     tier
+/// @param weight the origin's relative share under ConsistentHash
+/// @param role `files` for an origin that exposes user files unchanged; `shards` or null for one
+///     that stores shards
 public record OriginDefinition(
     String id,
     String kind,
@@ -38,19 +36,18 @@ public record OriginDefinition(
   public static final String FILES = "files";
   public static final int DEFAULT_PRIORITY = 100;
 
-  /// Room for markers, journal and repairs.
+  /// Leaves space for markers, the journal and heals.
   public static final long DEFAULT_RESERVE_BYTES = 64L << 20;
 
   public OriginDefinition {
     settings = Map.copyOf(settings);
   }
 
-  /// Whether plain files lie there, and no shards.
   public boolean holdsFiles() {
     return FILES.equals(role);
   }
 
-  /// An origin with every default.
+  /// Creates a definition with default values.
   public static OriginDefinition of(String id, String kind, Map<String, String> settings) {
     return new OriginDefinition(
         id,
@@ -69,17 +66,15 @@ public record OriginDefinition(
         null);
   }
 
-  /// The same origin in another role.
   public OriginDefinition as(String newRole) {
     return draft().role(newRole).done();
   }
 
-  /// The same, of which some is to be said anew.
   public Draft draft() {
     return new Draft(this);
   }
 
-  /// A definition in the making. Null says nothing: what was said before stays.
+  /// Builds a modified definition. Passing null to a setter keeps the current value.
   public static final class Draft {
     private final String id;
     private final String kind;
@@ -158,7 +153,7 @@ public record OriginDefinition(
       return this;
     }
 
-    /// A negative one takes it away.
+    /// A negative value removes the threshold.
     public Draft sizeThresholdBytes(@Nullable Long said) {
       if (said != null) {
         sizeThresholdBytes = said < 0 ? null : said;

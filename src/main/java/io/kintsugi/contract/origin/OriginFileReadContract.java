@@ -9,97 +9,95 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Plain files on the origins that are registered for them (role `files`), as they lie there. Calls
-/// about files are sent `at` an origin's id; paths are relative to its root, with `/` between
-/// segments.
+/// Bus API for listing, reading and hashing user files on origins with the role `files`.
 ///
-/// NOT_FOUND (`what=file`) is answered only if the origin was still the one that was registered
-/// after the look; whatever nobody could know is UNAVAILABLE or TIMEOUT. UNAVAILABLE with
-/// `what=unread` says that this one file cannot be read, and nothing of others.
+/// File calls are addressed with `at(originId)`. Paths are relative to the origin's root and
+/// separated by `/`. NOT_FOUND (`what=file`) is returned only if the root still has its registered
+/// identity afterwards. Uncertain results are UNAVAILABLE or TIMEOUT. UNAVAILABLE with
+/// `what=unread` concerns only the requested file.
 public final class OriginFileReadContract {
   public static final String UNREAD = "unread";
 
-  /// With UNAVAILABLE: the folder within which something was looked for is not there, so that
-  /// nobody knows what lies in it.
+  /// Detail of UNAVAILABLE: the required directory is missing, so its contents are unknown.
   public static final String NO_DIRECTORY = "no-folder";
 
   public static final Topic<OriginState> FILE_ORIGIN_CHANGED =
       new Topic<>("origin.event.file-origin-changed.v1", OriginState.class);
 
-  /// The origins for plain files; none of them is in the list of those for shards.
+  /// Lists the file origins, which [OriginContract#LIST_ORIGINS] excludes.
   public static final RpcMethod<ListFileOrigins, Origins> LIST_FILE_ORIGINS =
       new RpcMethod<>("origin.call.list-file-origins.v1", ListFileOrigins.class, Origins.class);
 
-  /// A folder that is not there holds nothing, if the one is there that it is to lie in. One below
-  /// it that cannot be read is passed over, and named.
+  /// Lists one page of a directory. A missing directory counts as empty if the required directory
+  /// exists. Unreadable subdirectories are skipped and reported.
   public static final RpcMethod<ListFiles, FilePage> LIST_FILES =
       new RpcMethod<>("origin.call.list-files.v1", ListFiles.class, FilePage.class);
 
   public static final RpcMethod<FindFile, FoundFile> FIND_FILE =
       new RpcMethod<>("origin.call.find-file.v1", FindFile.class, FoundFile.class);
 
-  /// Answers once the file is open; the bytes follow on the ticket's stream, which ends well only
-  /// if the file still bore the same stamp after the last of them.
+  /// Responds once the file is open. The data follows on the ticket's stream, which fails if the
+  /// fingerprint has changed by the end.
   public static final RpcMethod<ReadFile, FoundFile> READ_FILE =
       new RpcMethod<>("origin.call.read-file.v1", ReadFile.class, FoundFile.class);
 
-  /// Reads a whole file where it lies.
+  /// Computes the SHA-256 of a file on the node that hosts the origin.
   public static final RpcMethod<HashFile, FileHash> HASH_FILE =
       new RpcMethod<>("origin.call.hash-file.v1", HashFile.class, FileHash.class, 3_600_000);
 
   public record ListFileOrigins() {}
 
-  /// By what one state of a file is told from another without reading it.
+  /// Metadata that identifies a version of a file without reading it.
   ///
-  /// @param tag compared, never understood: as long as it is the same nobody has written to the
-  ///   file by way of its place; null if the place tells nothing of the kind
+  /// @param tag an opaque value that changes with every write through the backend, or null if the
+  ///     backend has none
   public record FileStamp(long sizeBytes, Instant modified, @Nullable String tag) {}
 
-  /// Asks what lies in a folder.
+  /// Requests one page of a directory listing.
   ///
-  /// @param directory `""` is the root
-  /// @param after a path relative to the folder, which the first one comes after in the order of
-  ///   UTF-8 bytes; `""` for the beginning
-  /// @param deep all files below it; else what is right in it, folders too
-  /// @param within it or a folder above it, which must be there; `""` is the root
+  /// @param directory empty for the root
+  /// @param after the relative path to start after, in UTF-8 byte order; empty for the first page
+  /// @param recursive true for all files below the directory, false for its direct children
+  ///     including directories
+  /// @param requiredDirectory the directory itself or an ancestor that must exist; empty for the
+  ///     root
   public record ListFiles(String directory, String after, int max, boolean deep, String within) {
     public ListFiles(String directory, String after, int max, boolean deep) {
       this(directory, after, max, deep, "");
     }
   }
 
-  /// Some of what lies there, ascending.
+  /// One page of a listing, in ascending order.
   ///
-  /// @param next what to ask on after, even if nothing is here; null at the end
-  /// @param unread what was met and could not be looked at: neither it nor anything below it is
-  ///   known to be there, or not to be
+  /// @param next the cursor of the next page, or null at the end; an empty page can have a
+  ///     successor
+  /// @param unreadable paths that could not be examined, so that their contents are unknown
   public record FilePage(List<ListedFile> files, @Nullable String next, List<UnreadPath> unread) {
     public FilePage {
       files = List.copyOf(files);
       unread = List.copyOf(unread);
     }
 
-    /// One on the way to which everything could be looked at.
     public FilePage(List<ListedFile> files, @Nullable String next) {
       this(files, next, List.of());
     }
   }
 
-  /// Something that could not be looked at.
+  /// A path that could not be examined.
   ///
-  /// @param path of a folder it ends in `/`
-  /// @param reason for a person
+  /// @param path ends in `/` for a directory
+  /// @param reason a human-readable explanation
   public record UnreadPath(String path, String reason) {}
 
-  /// One file or folder.
+  /// A listing entry.
   ///
-  /// @param path relative to the folder that was asked for; of a folder it ends in `/`
-  /// @param stamp null: a folder
+  /// @param path relative to the listed directory; ends in `/` for a directory
+  /// @param fingerprint null for a directory
   public record ListedFile(String path, @Nullable FileStamp stamp) {}
 
-  /// Asks for a file.
+  /// Requests the fingerprint of a file.
   ///
-  /// @param within a folder above it, which must be there; `""` is the root
+  /// @param requiredDirectory an ancestor that must exist; empty for the root
   public record FindFile(String path, String within) {
     public FindFile(String path) {
       this(path, "");
@@ -108,20 +106,17 @@ public final class OriginFileReadContract {
 
   public record FoundFile(FileStamp stamp) {}
 
-  /// Fails with CONFLICT (`what=file-changed`) if the file does not bear this stamp.
+  /// Reads a range. Fails with CONFLICT (`what=file-changed`) if the fingerprint differs.
   public record ReadFile(
       String path, FileStamp stamp, long offset, long lengthBytes, StreamTicket into) {}
 
-  /// Fails with CONFLICT (`what=file-changed`) if the file does not bear this stamp, before or
-  /// after, and with TIMEOUT when nobody waits any more.
+  /// Hashes a file. Fails with CONFLICT (`what=file-changed`) if the fingerprint differs before or
+  /// after reading, and with TIMEOUT after `timeoutMillis`.
   ///
-  /// @param bytesPerSecond 0: no bound
-  /// @param limitMillis for which it is waited
+  /// @param bytesPerSecond the read rate limit, or 0 for none
   public record HashFile(String path, FileStamp stamp, long bytesPerSecond, long limitMillis) {}
 
-  /// What a file was found to be.
-  ///
-  /// @param sha256 hex, of all its bytes
+  /// The hex-encoded SHA-256 and the size of a file.
   public record FileHash(String sha256, long sizeBytes) {}
 
   private OriginFileReadContract() {}

@@ -7,45 +7,45 @@ import io.kintsugi.core.stream.StreamTicket;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
-/// Copies of plain files on the origins that are registered for them, kept equal. All calls are
-/// sent `at` an origin's id. Paths are relative to its root, and never lead to what the store
-/// itself keeps there. The ranges that a copy lacks are asked for with
-/// [OriginFileReadContract#READ_FILE].
+/// Bus API for delta synchronization of a user file between two file origins.
+///
+/// Calls are addressed with `at(originId)`. Paths are relative to the origin's root and must not be
+/// reserved names. The target fetches missing ranges with [OriginFileReadContract#READ_FILE].
 public final class OriginFileSyncContract {
-  /// `at` the origin whose copy is to be brought up to date from another's. Answers when the work
-  /// begins. On the ticket's stream lines of JSON follow, each a [RefreshLine], at least every few
-  /// seconds, and the last one with the result. Whoever cancels the stream calls the work off:
-  /// then, as after any failure, the old copy is whole, and nothing else is left of it but what was
-  /// to be kept of it.
+  /// Makes the addressed origin's copy of a file equal to the source. Idempotent.
   ///
-  /// It can be asked again at any time: what is equal already is left as it is.
+  /// Responds when the sync starts. The ticket's stream carries a JSON [SyncProgress] line every
+  /// few seconds; the last has the result. Cancelling the stream aborts the sync. A sync that stops
+  /// before publishing leaves the old copy intact, plus any requested quarantine copy.
+  ///
+  /// Fails with CONFLICT if the path is already being synced, and QUEUE_FULL if the origin is at
+  /// its concurrency limit.
   public static final RpcMethod<RefreshFile, EmptyResponse> REFRESH_FILE =
       new RpcMethod<>("origin.call.refresh-file.v1", RefreshFile.class, EmptyResponse.class);
 
-  /// `at` an origin: a file as a list of its chunks. Answers when the work begins. On the ticket's
-  /// stream blanks follow as signs of life, then one line of JSON, a [FileCut], then the recipe.
+  /// Returns the chunk index of a file. Responds when the work starts. The ticket's stream carries
+  /// keepalive spaces, one JSON [ChunkIndexStats] line and then the encoded index.
   public static final RpcMethod<CutFile, EmptyResponse> CUT_FILE =
       new RpcMethod<>("origin.call.cut-file.v1", CutFile.class, EmptyResponse.class);
 
-  /// Whether recipes that are kept are believed.
+  /// Which cached chunk indexes may be used.
   public enum Trust {
-    /// As long as a file bears the stamp that it bore when its recipe was made.
+    /// Uses both indexes while their fingerprints match the files.
     RECIPES,
-    /// Not of the copy that is to be brought up to date: it is read whole, and so is found what rot
-    /// has changed without a trace.
+    /// Reads the entire target, which detects corruption that left its fingerprint unchanged.
     SOURCE_ONLY,
-    /// Of neither.
+    /// Reads both files entirely.
     NOTHING
   }
 
-  /// Asks for a copy to be made equal to another.
+  /// Requests a sync of one file.
   ///
-  /// @param fromOriginId where the copy lies that is right
-  /// @param fromPath its path there; null: the same
-  /// @param fromStamp what that copy must bear; null: whatever is there now
-  /// @param replaced what may be replaced; null: whatever is there, by name
-  /// @param bytesPerSecond at which files are read and written, each by itself; 0: no bound
-  /// @param modified the time that it is to bear, where the place can; null: that of its writing
+  /// @param sourcePath null if equal to `path`
+  /// @param sourceFingerprint the required source version, or null for the current one
+  /// @param expectedTarget the precondition on the target, or null to replace any version
+  /// @param bytesPerSecond the rate limit, applied to each read and write separately; 0 for none
+  /// @param modified the modification time to set if the backend supports it; null for the time of
+  ///     writing
   public record RefreshFile(
       String path,
       String fromOriginId,
@@ -57,49 +57,45 @@ public final class OriginFileSyncContract {
       @Nullable Instant modified,
       StreamTicket into) {}
 
-  /// What a copy was when it was judged. If it is not that any more, the call fails with CONFLICT
-  /// (`what=file-changed`), and nothing is touched.
+  /// A precondition on the target. On a mismatch the sync changes nothing and fails with CONFLICT
+  /// (`what=file-changed`).
   ///
-  /// @param stamp null: nothing bore the name
-  /// @param within the folder that must be there; those below it are made. `""` is the root
-  /// @param keep the old bytes are kept aside, among what the store keeps there, before they give
-  ///   way
+  /// @param fingerprint null if the target must not exist
+  /// @param requiredDirectory an ancestor that must exist, empty for the root; directories below it
+  ///     are created
+  /// @param quarantine whether to copy the old content to quarantine before replacing it
   public record Replaced(@Nullable FileStamp stamp, String within, boolean keep) {}
 
-  /// How far it is, or how it ended.
+  /// A progress report.
   ///
-  /// @param phase what is being done, in a word
-  /// @param doneBytes of what this phase goes through
-  /// @param result null but in the last line
+  /// @param doneBytes the bytes processed in the current phase
+  /// @param result set only in the last report
   public record RefreshLine(
       String phase, long doneBytes, long totalBytes, @Nullable FileRefreshed result) {}
 
-  /// What was made of the copy.
+  /// How the target was updated.
   public enum Outcome {
-    /// Nothing: both are equal.
+    /// The files were already equal.
     SAME,
-    /// It was put together of itself and of what was new.
+    /// Only the changed chunks were transferred.
     PIECED,
-    /// All of it was brought.
+    /// The entire file was transferred.
     WHOLE
   }
 
-  /// What it took. Bytes are told by the way that they went.
+  /// The outcome and I/O statistics of a sync.
   ///
-  /// @param reason why all of it was brought; null if it was not
-  /// @param pieces that the new copy was put together of
-  /// @param sourceReadBytes read of the copy that is right, at its own origin: nothing of what is
-  ///   known by its recipe
-  /// @param targetReadBytes read of the copy that was brought up to date, to find out what it held
-  /// @param sentBytes written to its origin
-  /// @param copiedBytes that its origin copied by itself
-  /// @param checkedBytes read back of what was written, and found right
-  /// @param checkedWhole all of it was; else it was a sample
-  /// @param recipeBytes of recipes, read and written at both origins
-  /// @param sourceKnown the recipe of the copy that is right was kept
-  /// @param targetKnown that of the other was
-  /// @param keptAs where the old bytes are kept; null if they are not
-  /// @param stamp what the new copy bears; null if that is not certain, or none was made
+  /// @param reason why the entire file was transferred, or null
+  /// @param pieces the number of ranges that the new copy was assembled from
+  /// @param sourceReadBytes read from the source, for indexing and transfer
+  /// @param targetReadBytes read from the target to index it
+  /// @param sentBytes written to the target origin
+  /// @param copiedBytes copied server-side by the target origin
+  /// @param verifiedBytes read back and verified
+  /// @param fullyVerified false if only a sample was read back
+  /// @param indexBytes chunk index data read and written on both origins
+  /// @param quarantinePath where the old content was saved, or null
+  /// @param fingerprint of the new copy; null if it is uncertain or nothing was written
   public record FileRefreshed(
       Outcome outcome,
       @Nullable String reason,
@@ -116,17 +112,17 @@ public final class OriginFileSyncContract {
       boolean targetKnown,
       @Nullable String keptAs,
       @Nullable FileStamp stamp) {
-    /// All that went to or came from the two origins.
+    /// Returns the total traffic to and from both origins.
     public long movedBytes() {
       return sourceReadBytes + targetReadBytes + sentBytes + checkedBytes + recipeBytes;
     }
   }
 
-  /// Asks for the recipe of a file.
+  /// Requests the chunk index of a file.
   ///
-  /// @param normalBytes how long its chunks should be, if that suits it; null: as is best
-  /// @param reread a recipe that is kept is not believed
-  /// @param bytesPerSecond 0: no bound
+  /// @param targetChunkBytes the preferred chunk size, used if it suits the file; null to choose
+  ///     automatically
+  /// @param bytesPerSecond the read rate limit, or 0 for none
   public record CutFile(
       String path,
       @Nullable Integer normalBytes,
@@ -134,10 +130,10 @@ public final class OriginFileSyncContract {
       long bytesPerSecond,
       StreamTicket into) {}
 
-  /// What the recipe took.
+  /// The I/O needed to obtain a chunk index.
   ///
-  /// @param readBytes of the file; 0 if the recipe was kept
-  /// @param recipeBytes of recipes, read and written there
+  /// @param readBytes file data read; 0 if the index was cached
+  /// @param indexBytes index data read and written
   public record FileCut(long readBytes, long recipeBytes) {}
 
   private OriginFileSyncContract() {}

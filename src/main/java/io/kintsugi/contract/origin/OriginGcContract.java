@@ -7,27 +7,28 @@ import io.kintsugi.core.bus.RpcMethod;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Giving space back on an origin. All calls are sent `at` an origin's id, by the collector alone:
-/// what they take away must have been judged by the catalog just before. They can be asked again:
-/// what was done already is done.
+/// Bus API with which garbage collection reclaims space on a shard origin.
+///
+/// Calls are addressed with `at(originId)` and are safe to retry. The origin does not check
+/// references: the caller must have confirmed with the catalog, immediately before, that the files
+/// are garbage. Removals and moves fail with UNAVAILABLE in safe mode.
 public final class OriginGcContract {
-  /// Shards in files of their own, and what lies in quarantine.
+  /// Deletes standalone shard files or quarantined files.
   public static final RpcMethod<TreatNames, NamesTreated> REMOVE_NAMES =
       new RpcMethod<>("origin.call.remove-names.v1", TreatNames.class, NamesTreated.class, 300_000);
 
-  /// Shards in files of their own, and packs that are not being written: moved to `quarantine/`,
-  /// where nobody reads them.
+  /// Moves standalone shard files and sealed packs to `quarantine/`, which is never read.
   public static final RpcMethod<TreatNames, NamesTreated> QUARANTINE_NAMES =
       new RpcMethod<>(
           "origin.call.quarantine-names.v1", TreatNames.class, NamesTreated.class, 300_000);
 
-  /// Back from quarantine to where they were.
+  /// Moves quarantined files back to their original paths.
   public static final RpcMethod<TreatNames, NamesTreated> RESTORE_NAMES =
       new RpcMethod<>(
           "origin.call.restore-names.v1", TreatNames.class, NamesTreated.class, 300_000);
 
-  /// Verified copies of shards of one pack, in a pack that is being written; each is told by
-  /// itself. The answer means flushed. The old ones stay as they are.
+  /// Verifies records of one pack and copies them to the active pack, leaving the originals
+  /// unchanged. Responds once the copies are durable. Each record succeeds or fails independently.
   public static final RpcMethod<CopyRecords, RecordsCopied> COPY_RECORDS =
       new RpcMethod<>(
           "origin.call.copy-records.v1", CopyRecords.class, RecordsCopied.class, 120_000);
@@ -35,92 +36,88 @@ public final class OriginGcContract {
   public static final RpcMethod<ListQuarantine, Quarantine> LIST_QUARANTINE =
       new RpcMethod<>("origin.call.list-quarantine.v1", ListQuarantine.class, Quarantine.class);
 
-  /// Holds or releases the brake: a braked origin is neither written nor cleared.
+  /// Enters or leaves safe mode, which blocks shard writes and deletions.
   public static final RpcMethod<BrakeOrigin, OriginState> BRAKE_ORIGIN =
       new RpcMethod<>("origin.call.brake-origin.v1", BrakeOrigin.class, OriginState.class);
 
-  /// Names to treat, at most 256.
+  /// At most 256 files to remove, quarantine or restore.
   ///
-  /// @param incarnation must be the origin's own
-  /// @param names where they lie, or lay before quarantine: `objects/...` or `packs/...`
-  /// @param quarantined to be removed from quarantine, not from where they lay before
+  /// @param names the original paths, `objects/...` or `packs/...`
+  /// @param quarantined whether a removal applies to the quarantined file instead of the original
+  ///     path
   public record TreatNames(String incarnation, List<String> names, boolean quarantined) {
     public TreatNames {
       names = List.copyOf(names);
     }
   }
 
-  /// What became of the names, in their order. Told only if the origin was still ours afterwards.
+  /// One result per path, in request order. Returned only if the marker verified afterwards.
   public record NamesTreated(List<NameTreated> names) {
     public NamesTreated {
       names = List.copyOf(names);
     }
   }
 
-  /// What became of one name.
+  /// The result for one path.
   ///
-  /// @param done it survives a loss of power that it is as asked
-  /// @param found false: there was nothing of that name, in either place
-  /// @param sizeBytes what it held, if it was found
-  /// @param failure why it is not done
+  /// @param done whether the requested state is durable
+  /// @param found false if the file was at neither source nor destination
+  /// @param sizeBytes the size of the file, if found
+  /// @param failure the error message if not done
   public record NameTreated(
       String name, boolean done, boolean found, long sizeBytes, @Nullable String failure) {}
 
-  /// Shards to copy, ascending by offset; at most 4 MiB in all.
-  ///
-  /// @param pack in which they lie
+  /// The records to copy from `pack`, ordered by offset and at most 4 MiB in total.
   public record CopyRecords(String incarnation, String pack, List<RecordCopy> records) {
     public CopyRecords {
       records = List.copyOf(records);
     }
   }
 
-  /// A shard that a row says to lie in the pack.
+  /// A packed shard as recorded in the catalog.
   ///
-  /// @param name of the copy: that of the shard, with a fresh attempt id
-  /// @param footerSha256 hex
+  /// @param name the name of the copy: the shard's name with a new attempt id
+  /// @param footerSha256 hex encoded
   public record RecordCopy(String name, long offset, long sizeBytes, String footerSha256) {}
 
-  /// What became of the shards, in their order.
+  /// One result per record, in request order.
   ///
-  /// @param markerVerified the origin was still ours after the look; if not, nothing may be called
-  ///   missing
+  /// @param markerVerified whether the marker verified afterwards; if not, no shard may be treated
+  ///     as missing
   public record RecordsCopied(List<RecordCopied> records, boolean markerVerified) {
     public RecordsCopied {
       records = List.copyOf(records);
     }
   }
 
-  /// What became of one shard.
+  /// The result of copying one record.
   ///
-  /// @param packed where its copy lies; null: there is none
-  /// @param evidence how the old one was found; every byte of what is copied was verified
-  /// @param manifestOnly the damage is in header or footer alone
-  /// @param detail what was found, or why there is no copy
+  /// @param packLocation the location of the copy, or null if there is none
+  /// @param status the result of fully verifying the original
+  /// @param manifestOnly whether only header or footer is damaged
+  /// @param detail describes the damage or the write failure
   public record RecordCopied(
       @Nullable PackLocation packed,
       ShardStatus evidence,
       boolean manifestOnly,
       @Nullable String detail) {}
 
-  /// Asks for what lies in quarantine, by names ascending.
+  /// Requests one page of quarantined files, ordered by name.
   ///
   /// @param max 1 to 1000
   public record ListQuarantine(String incarnation, @Nullable String after, int max) {}
 
-  /// One page of the quarantine.
+  /// One page of quarantined files.
   ///
-  /// @param names as they were called before, `objects/...` or `packs/...`
-  /// @param nextAfter null if this was the last page
+  /// @param names the original paths, `objects/...` or `packs/...`
+  /// @param nextAfter null on the last page
   public record Quarantine(List<String> names, @Nullable String nextAfter) {
     public Quarantine {
       names = List.copyOf(names);
     }
   }
 
-  /// How the brake is to stand.
-  ///
-  /// @param reason null: released
+  /// Enters safe mode for the given reason, or leaves it if the reason is null.
   public record BrakeOrigin(@Nullable String reason) {}
 
   private OriginGcContract() {}

@@ -6,10 +6,11 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// How well origins fare, and why they are said to. A question to one origin names it; it may be
-/// sent `at` it as well.
+/// Bus API for inspecting and overriding the health of origins. Requests name their origin, so
+/// addressing them with `at(originId)` is optional.
 public final class OriginHealthContract {
-  /// No origin is healthy or degraded any more. Told once, until one is again.
+  /// Published once when no shard origin is healthy or degraded, and again only after one has
+  /// recovered.
   public static final Topic<AllOriginsUnhealthy> ALL_ORIGINS_UNHEALTHY =
       new Topic<>("origin.event.all-origins-failed.v1", AllOriginsUnhealthy.class);
 
@@ -17,13 +18,13 @@ public final class OriginHealthContract {
       new RpcMethod<>(
           "origin.call.get-origin-health.v1", GetOriginHealth.class, OriginHealth.class);
 
-  /// An operator's word goes before what probes and work say, until its time is over.
+  /// Overrides the measured health until a deadline. The override survives restarts.
   public static final RpcMethod<ForceHealth, OriginHealth> FORCE_HEALTH =
       new RpcMethod<>("origin.call.force-health.v1", ForceHealth.class, OriginHealth.class);
 
-  /// Nobody is left to turn to but those.
+  /// Reports an outage of all shard origins.
   ///
-  /// @param origins all of them, the least bad first: fewest failures in a row, then priority
+  /// @param origins ordered by fewest consecutive failures, then by priority
   public record AllOriginsUnhealthy(List<String> origins, Instant at) {
     public AllOriginsUnhealthy {
       origins = List.copyOf(origins);
@@ -32,25 +33,25 @@ public final class OriginHealthContract {
 
   public record GetOriginHealth(String originId) {}
 
-  /// What an operator says of an origin.
+  /// An operator's health override.
   ///
-  /// @param state `healthy` or `unhealthy`; null ends what was forced before
-  /// @param until must lie ahead; null with a null state
+  /// @param state healthy or unhealthy; null clears the override
+  /// @param until within the next 30 days; ignored when clearing
   public record ForceHealth(String originId, @Nullable String state, @Nullable Instant until) {}
 
-  /// All figures of one origin's health.
+  /// The detailed health report of one origin.
   ///
-  /// @param measured what it would be if nothing were forced
-  /// @param forcedUntil null: nothing is forced
-  /// @param failuresInRow of probes and work alike
-  /// @param successesInRow of probes, since the last failure
-  /// @param fall failures in a row that make it unhealthy
-  /// @param rise successful probes in a row that make it well again
-  /// @param ejections how often it stopped being healthy lately; each makes the next stay longer
-  /// @param ejectedUntil not well again before; null: nothing holds it
-  /// @param nextProbe null while one is under way
-  /// @param lastErrors the latest last
-  /// @param transitions the latest last
+  /// @param measured the health without any override
+  /// @param forcedUntil null if there is no override
+  /// @param consecutiveFailures of probes and operations together
+  /// @param consecutiveSuccesses successful probes since the last failure
+  /// @param fall consecutive failures that make the origin unhealthy
+  /// @param rise consecutive successful probes that make it healthy again
+  /// @param ejections how often it recently stopped being healthy; each one lengthens the cooldown
+  /// @param ejectedUntil the end of the current cooldown, or null
+  /// @param nextProbe null while a probe is running
+  /// @param lastErrors oldest first
+  /// @param transitions oldest first
   public record OriginHealth(
       String id,
       String health,
@@ -78,17 +79,16 @@ public final class OriginHealthContract {
     }
   }
 
-  /// What probes showed.
+  /// Statistics of health probes.
   ///
-  /// @param lastAt null before the first
+  /// @param lastAt null before the first probe
   public record Probes(long done, long failed, @Nullable Instant lastAt, double lastMillis) {}
 
-  /// What ordinary operations showed.
+  /// Statistics of regular I/O operations.
   ///
-  /// @param slow took longer than what is called slow here
-  /// @param samples how many of the last operations the percentiles are of; they include those that
-  ///   ended without an answer in time
-  /// @param threads the origin's own; `stuckThreads` of them wait past their deadline
+  /// @param slow operations that exceeded the slow threshold
+  /// @param samples the number of recent operations in the percentiles, including timeouts
+  /// @param stuckThreads I/O threads that are blocked past their deadline
   public record Work(
       long done,
       long failed,
@@ -100,23 +100,21 @@ public final class OriginHealthContract {
       int threads,
       int stuckThreads) {}
 
-  /// One failure.
+  /// A recent failure.
   ///
   /// @param operation `probe`, `read`, `write` or `list`
   public record HealthError(Instant at, String operation, String code, String message) {}
 
-  /// A change of health.
   public record Transition(Instant at, String from, String to, String reason) {}
 
-  /// What lets operations of one kind through, or not.
+  /// The state of the circuit breaker for one operation type.
   ///
   /// @param operation `read`, `write` or `list`
   /// @param state `closed`, `open` or `half-open`
-  /// @param failures among the last calls
-  /// @param slow among the last calls
-  /// @param refused since the start
-  /// @param openings since the start
-  /// @param openUntil null: not open
+  /// @param calls the calls in the sliding window, to which `failures` and `slow` refer
+  /// @param rejected calls rejected since startup
+  /// @param openings times opened since startup
+  /// @param openUntil null unless open
   public record Breaker(
       String operation,
       String state,

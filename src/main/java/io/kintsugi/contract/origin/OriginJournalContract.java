@@ -6,17 +6,19 @@ import io.kintsugi.core.bus.RpcMethod;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// The journal files on an origin. All calls are sent `at` an origin's id.
+/// Bus API for the catalog journal files on a shard origin. Calls are addressed with
+/// `at(originId)`.
 public final class OriginJournalContract {
-  /// Answered whosever the origin is, as long as its marker can be read: a catalog that was lost
-  /// knows no origin.
+  /// Lists journal files without requiring ownership, because a catalog that is being rebuilt has
+  /// no origin rows yet.
   public static final RpcMethod<ListJournal, JournalFiles> LIST_JOURNAL =
       new RpcMethod<>("origin.call.list-journal.v1", ListJournal.class, JournalFiles.class, 10_000);
 
   public static final RpcMethod<ReadJournal, JournalBytes> READ_JOURNAL =
       new RpcMethod<>("origin.call.read-journal.v1", ReadJournal.class, JournalBytes.class);
 
-  /// The answer means flushed, with its name.
+  /// Responds once the data and the file's directory entry are durable. Fails with CONFLICT if the
+  /// offset is not the end of the file.
   public static final RpcMethod<AppendJournal, JournalAppended> APPEND_JOURNAL =
       new RpcMethod<>(
           "origin.call.append-journal.v1", AppendJournal.class, JournalAppended.class, 10_000);
@@ -26,11 +28,8 @@ public final class OriginJournalContract {
 
   public record ListJournal() {}
 
-  /// What an origin bears of journals, and whose it is.
-  ///
-  /// @param clusterId of its marker, if our key verifies it; null: it has none, or another's
-  /// @param markerOriginId of that marker
-  /// @param markerIncarnation of that marker
+  /// The journal files of an origin and the identity in its marker. The marker fields are null if
+  /// there is no marker or the cluster key does not verify it.
   public record JournalFiles(
       @Nullable String clusterId,
       @Nullable String markerOriginId,
@@ -41,34 +40,31 @@ public final class OriginJournalContract {
     }
   }
 
-  /// A file in the journal's folder.
-  ///
-  /// @param name within the folder
+  /// A journal file, named relative to the journal directory.
   public record JournalFile(String name, long sizeBytes) {}
 
-  /// Asks for at most 4 MiB.
+  /// Reads at most 4 MiB.
   public record ReadJournal(String name, long offset, int lengthBytes) {}
 
-  /// Fewer bytes than asked for mean that the file ends there.
+  /// The data read. A short result indicates the end of the file.
   public record JournalBytes(InlineBytes bytes) {}
 
-  /// Appends to a file that this process life made, or makes it (offset 0). A file that an append
-  /// has failed on takes no more.
+  /// Creates a file (offset 0) or appends to one that this process created. A file accepts no
+  /// further appends after a failure.
   ///
-  /// @param incarnation must be the origin's own
-  /// @param offset where the bytes come to lie: the file's size
-  /// @param last no more will be appended
+  /// @param offset the number of bytes appended so far
+  /// @param last whether to close the file afterwards
   public record AppendJournal(
       String name, String incarnation, long offset, InlineBytes bytes, boolean last) {}
 
-  /// It is flushed, but for a snapshot that is not whole yet.
+  /// Confirms a durable append. Snapshots may become durable only with their last append.
   ///
-  /// @param ended the place cannot let a file grow: this one is whole, and takes no more. Null is
-  ///   no
+  /// @param closed true if the file accepts no more data, for example because the backend cannot
+  ///     append; null means false
   public record JournalAppended(long sizeBytes, @Nullable Boolean ended) {}
 
-  /// Removes files that tell nothing that a whole snapshot elsewhere does not; passes over those
-  /// that are being written.
+  /// Removes files that a complete snapshot supersedes. Files that are open for appending are
+  /// skipped.
   public record RemoveJournal(String incarnation, List<String> names, String evidence) {
     public RemoveJournal {
       names = List.copyOf(names);

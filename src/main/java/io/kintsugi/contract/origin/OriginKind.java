@@ -9,9 +9,10 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 
-/// A kind of origin, and the settings that say where one is and how it is spoken to. A credential
-/// is never a setting, but the file (`<name>_file`) or the environment variable (`<name>_env`) that
-/// holds it may be.
+/// The supported backend types and the settings that each accepts.
+///
+/// A credential is never a setting. Settings can only name the file (`<name>_file`) or environment
+/// variable (`<name>_env`) that contains it.
 public enum OriginKind {
   LOCAL("path", "", ""),
   NFS("path", "mount_point", ""),
@@ -22,27 +23,26 @@ public enum OriginKind {
       "region endpoint prefix path_style ca_file checksums payloads",
       "access_key secret_key session_token");
 
-  /// Whether others' changes are looked out for: `true`, `false` or how often to look, such as
-  /// `60s`, where the place does not tell.
+  /// Enables detection of external changes: `true`, `false`, or a polling interval such as `60s`
+  /// for backends without notifications.
   public static final String WATCH = "watch";
 
   private final String required;
   private final String optional;
   private final String secrets;
 
-  /// Names with spaces between them.
+  /// Each argument is a space-separated list of names.
   OriginKind(String required, String optional, String secrets) {
     this.required = required;
     this.optional = optional;
     this.secrets = secrets;
   }
 
-  /// As it stands in configurations.
+  /// Returns the name used in configuration files.
   public String word() {
     return name().toLowerCase(Locale.ROOT);
   }
 
-  /// Settings that must be there.
   public List<String> required() {
     return names(required);
   }
@@ -51,12 +51,11 @@ public enum OriginKind {
     return joined.isEmpty() ? List.of() : List.of(joined.split(" ", -1));
   }
 
-  /// Names of credentials.
   public List<String> secrets() {
     return names(secrets);
   }
 
-  /// Every setting there is.
+  /// Returns all settings that this kind accepts.
   public Set<String> settings() {
     var all = new LinkedHashSet<>(required());
     all.addAll(names(optional));
@@ -68,7 +67,7 @@ public enum OriginKind {
     return all;
   }
 
-  /// Every setting of any kind.
+  /// Returns the settings of all kinds.
   public static Set<String> allSettings() {
     var all = new TreeSet<String>();
     for (var kind : values()) {
@@ -86,7 +85,7 @@ public enum OriginKind {
     return Optional.empty();
   }
 
-  /// All words, for a message.
+  /// Returns the comma-separated labels of all kinds.
   public static String words() {
     var words = new ArrayList<String>();
     for (var kind : values()) {
@@ -95,7 +94,7 @@ public enum OriginKind {
     return String.join(", ", words);
   }
 
-  /// What is wrong with the settings of one of this kind; empty if nothing is.
+  /// Returns the first problem with the settings, or empty if they are valid.
   public Optional<String> objection(Map<String, String> given) {
     for (var name : required()) {
       if (given.getOrDefault(name, "").isBlank()) {
@@ -105,21 +104,11 @@ public enum OriginKind {
     for (var name : new TreeSet<>(given.keySet())) {
       if (secrets().contains(name)) {
         return Optional.of(
-            name
-                + " is a credential: it belongs into a file ("
-                + name
-                + "_file) or into the environment ("
-                + name
-                + "_env)");
+            name + " is a credential: put it in a file (" + name + "_file) or an environment variable (" + name + "_env)");
       }
       if (!settings().contains(name)) {
         return Optional.of(
-            "'"
-                + name
-                + "' is no setting of kind "
-                + word()
-                + "; known here: "
-                + String.join(", ", settings()));
+            "unknown setting '" + name + "' for kind " + word() + "; valid settings: " + String.join(", ", settings()));
       }
     }
     return Optional.empty();

@@ -8,19 +8,22 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Origins that come, change and go while the node runs, and the pool that they make together.
+/// Bus API for adding, changing, draining and removing origins at runtime, and for configuring the
+/// pool.
 public final class OriginRegistryContract {
-  /// Tries the origin, then takes it. CONFLICT if the id is in use or was, if the place is not
-  /// empty, or another origin has it; UNAVAILABLE if it does not answer.
+  /// Probes and registers an origin. Fails with CONFLICT if the id is or was in use, the location
+  /// overlaps another origin, or a shard origin is not empty. Fails with UNAVAILABLE if it is
+  /// unreachable.
   public static final RpcMethod<CreateOrigin, OriginView> CREATE_ORIGIN =
       new RpcMethod<>("origin.call.create-origin.v1", CreateOrigin.class, OriginView.class, 90_000);
 
-  /// New settings or credentials are tried first: the place must bear this very origin.
+  /// Changes an origin. New settings or credentials are probed first; for a shard origin they must
+  /// lead to its own marker.
   public static final RpcMethod<ChangeOrigin, OriginView> CHANGE_ORIGIN =
       new RpcMethod<>("origin.call.change-origin.v1", ChangeOrigin.class, OriginView.class, 90_000);
 
-  /// CONFLICT with the number of segments if anything that lives still lies there, unless it is
-  /// forced. The id is refused for ever.
+  /// Removes an origin. Unless forced, fails with CONFLICT and a segment count if it is not
+  /// drained. The id of a shard origin can never be reused.
   public static final RpcMethod<RemoveOrigin, OriginRemoved> REMOVE_ORIGIN =
       new RpcMethod<>(
           "origin.call.remove-origin.v1", RemoveOrigin.class, OriginRemoved.class, 90_000);
@@ -36,21 +39,21 @@ public final class OriginRegistryContract {
   public static final RpcMethod<ChangePool, PoolConfig> CHANGE_POOL =
       new RpcMethod<>("origin.call.change-pool.v1", ChangePool.class, PoolConfig.class, 30_000);
 
-  /// Places nothing; says what would be chosen, and why each origin was or was not.
+  /// Performs a dry run of placement and explains the decision for each origin.
   public static final RpcMethod<Place, Explanation> EXPLAIN =
       new RpcMethod<>("origin.call.explain-placement.v1", Place.class, Explanation.class);
 
-  /// `at` an origin.
+  /// Addressed with `at(originId)`.
   public static final RpcMethod<CountWork, Work> COUNT_WORK =
       new RpcMethod<>("origin.call.count-work.v1", CountWork.class, Work.class);
 
   public record CreateOrigin(OriginDefinition definition, OriginCredentials secrets) {}
 
-  /// What is null stays as it is.
+  /// A partial update of an origin. Null fields are unchanged.
   ///
-  /// @param settings those named are set; an empty text takes one away
-  /// @param sizeThresholdBytes -1 takes it away
-  /// @param secrets those named are set; an empty text takes one away
+  /// @param settings entries to set; an empty value removes the entry
+  /// @param sizeThresholdBytes -1 removes the threshold
+  /// @param credentials entries to set; an empty value removes the entry
   public record OriginChange(
       @Nullable Map<String, String> settings,
       @Nullable Integer priority,
@@ -68,8 +71,7 @@ public final class OriginRegistryContract {
       settings = settings == null ? null : Map.copyOf(settings);
     }
 
-    /// A definition with all that is said here but the settings, which differ in what they merge
-    /// with, and the secrets, which no definition holds.
+    /// Applies all fields except settings and credentials, which the caller merges.
     public OriginDefinition.Draft saidOf(OriginDefinition old) {
       return old.draft()
           .priority(priority)
@@ -89,20 +91,20 @@ public final class OriginRegistryContract {
 
   public record RemoveOrigin(String originId, boolean force) {}
 
-  /// What removing came to.
+  /// The result of removing an origin.
   ///
-  /// @param segments that lost a shard with it
+  /// @param segments the number of segments that lost a shard
   public record OriginRemoved(String originId, long segments) {}
 
-  /// Begins, holds, goes on with, or calls off a drain.
+  /// Controls a drain.
   ///
   /// @param action start, pause, resume or cancel
   public record DrainOrigin(String originId, String action) {}
 
-  /// How far a drain is.
+  /// The progress of a drain.
   ///
   /// @param state none, running, paused or drained
-  /// @param movedSegments shards that were moved away since it began
+  /// @param movedSegments shards moved since the drain started
   public record DrainView(
       String originId,
       String state,
@@ -112,17 +114,17 @@ public final class OriginRegistryContract {
       long movedSegments,
       long movedBytes) {}
 
-  /// Evens origins out, or stops doing so.
+  /// Controls a rebalance.
   ///
-  /// @param originId towards or away from this one; null: over all of them
+  /// @param originId the origin to move shards to or from, or null for all origins
   /// @param action start or cancel
   public record Rebalance(@Nullable String originId, String action) {}
 
-  /// How far a rebalance is.
+  /// The progress of a rebalance.
   ///
   /// @param state none, running or done
-  /// @param originId null: over all origins
-  /// @param fill used share of each origin, 0 to 1
+  /// @param originId null if all origins take part
+  /// @param utilization the used fraction of each origin, from 0 to 1
   public record RebalanceView(
       String state,
       @Nullable String originId,
@@ -143,10 +145,10 @@ public final class OriginRegistryContract {
     }
   }
 
-  /// An origin with everything that may be told of it.
+  /// The definition, state and statistics of an origin, as shown to operators.
   ///
-  /// @param source file, or runtime once it was made or changed while the node ran
-  /// @param secrets names of the credentials it has; never what they are
+  /// @param source `file`, or `runtime` once the origin was created or changed through the API
+  /// @param credentials the names of the credentials, never their values
   public record OriginView(
       OriginDefinition definition,
       OriginState state,
@@ -162,16 +164,15 @@ public final class OriginRegistryContract {
 
   public record CountWork() {}
 
-  /// What an origin has done since its process began to serve it.
+  /// I/O totals since the origin was deployed.
   public record Work(long reads, long writes, long bytesRead, long bytesWritten, long errors) {
     public static final Work NONE = new Work(0, 0, 0, 0, 0);
   }
 
-  /// What of ours lies on an origin.
+  /// The space that shards occupy on an origin.
   ///
-  /// @param liveBytes of shards that are needed
-  /// @param heldBytes of what is dead and not yet collected
-  /// @param segments that are alive and have a shard there
+  /// @param garbageBytes dead shards that await garbage collection
+  /// @param segments live segments with a shard on the origin
   public record Usage(long liveBytes, long heldBytes, long segments) {
     public static final Usage NONE = new Usage(0, 0, 0);
 
@@ -182,9 +183,9 @@ public final class OriginRegistryContract {
 
   public record GetPool() {}
 
-  /// The pool as it is now.
+  /// The current state of the pool.
   ///
-  /// @param rebalance null if none was ever asked for
+  /// @param rebalance null if there is none
   public record PoolView(
       PoolConfig config, List<OriginView> origins, @Nullable RebalanceView rebalance) {
     public PoolView {
@@ -192,7 +193,7 @@ public final class OriginRegistryContract {
     }
   }
 
-  /// What is null stays as it is.
+  /// A partial update of [PoolConfig]. Null fields are unchanged.
   public record ChangePool(
       @Nullable String strategy,
       @Nullable Integer replicationFactor,
@@ -200,20 +201,19 @@ public final class OriginRegistryContract {
       @Nullable Boolean autoFailover,
       @Nullable Integer minHealthyBackends) {}
 
-  /// Why each origin would be taken, or not.
+  /// The result of a placement dry run.
   ///
-  /// @param refused why nothing may be written at all; null: it may
+  /// @param rejectionReason why the pool rejects all writes, or null
   public record Explanation(String strategy, List<Verdict> verdicts, @Nullable String refused) {
     public Explanation {
       verdicts = List.copyOf(verdicts);
     }
   }
 
-  /// Why one origin was chosen, or not.
+  /// Why one origin was chosen or skipped.
   ///
-  /// @param place 0 for the first that is chosen; null: it is not
-  /// @param reason chosen, or why not
-  /// @param rank what the strategy made of it, for a person
+  /// @param position the zero-based position among the chosen origins, or null if skipped
+  /// @param rank the human-readable value by which the strategy ranked the origin
   public record Verdict(String originId, @Nullable Integer place, String reason, String rank) {}
 
   private OriginRegistryContract() {}

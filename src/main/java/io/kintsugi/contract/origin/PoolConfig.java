@@ -1,15 +1,14 @@
 package io.kintsugi.contract.origin;
 
-/// How all origins together are used.
+/// Settings that apply to all shard origins.
 ///
-/// @param strategy the order in which origins are taken where a bucket names none; new buckets take
-///   it
-/// @param replicationFactor so many copies must be flushed before a write is acknowledged that goes
-///   to all origins (Replicated); elsewhere a bucket's layout says how many shards there are
-/// @param healthCheckIntervalMillis how often each origin is probed
-/// @param autoFailover another origin takes the place of one that is ill; if not, its place stays
-///   empty
-/// @param minHealthyBackends with fewer healthy origins nothing is written
+/// @param strategy the default placement strategy, which new buckets inherit
+/// @param replicationFactor with the Replicated strategy, the durable copies needed to acknowledge
+///     a write; otherwise the bucket's layout decides
+/// @param healthCheckIntervalMillis the time between probes of an origin
+/// @param autoFailover whether another origin substitutes for an unhealthy one; if not, that shard
+///     is not written
+/// @param minHealthyBackends writes are rejected with fewer healthy origins
 public record PoolConfig(
     String strategy,
     int replicationFactor,

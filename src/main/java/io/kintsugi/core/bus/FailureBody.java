@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// A [KintsugiException] as it crosses the bus.
+/// The serialized form of a [KintsugiException].
 public record FailureBody(
     @Nullable String code, @Nullable String message, @Nullable Map<String, String> details) {
   private static final Logger LOG = LoggerFactory.getLogger(FailureBody.class);
@@ -17,17 +17,18 @@ public record FailureBody(
     return new FailureBody(failure.code().name(), failure.text(), failure.details());
   }
 
-  /// What a peer said, whatever it was: a newer peer may know codes that this one does not.
+  /// Parses a peer's failure. Malformed JSON and unknown codes from a newer peer become
+  /// `INTERNAL_ERROR`.
   public static KintsugiException parse(String json) {
     try {
       var body = JsonCodec.decode(json, FailureBody.class);
       var details = body.details() == null ? Map.<String, String>of() : body.details();
-      var message = body.message() == null ? "failed without a word" : body.message();
+      var message = body.message() == null ? "The peer reported a failure without a message" : body.message();
       return new KintsugiException(code(body.code()), message, details);
     } catch (IllegalArgumentException e) {
-      LOG.warn("unreadable failure text={}", json, e);
+      LOG.warn("Failed to parse failure from peer body={}", json, e);
       return KintsugiException.of(
-          FailureCode.INTERNAL_ERROR, "failed in words that cannot be read");
+          FailureCode.INTERNAL_ERROR, "The peer reported a failure that cannot be parsed");
     }
   }
 

@@ -5,7 +5,8 @@ import com.fasterxml.jackson.annotation.JsonValue;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 
-/// A few bytes inside a message; on the wire, base64. Longer ones travel as streams.
+/// A small binary payload inside a bus message, encoded as Base64 between nodes. Large payloads use
+/// byte streams.
 public final class InlineBytes {
   private final byte[] bytes;
 
@@ -13,7 +14,7 @@ public final class InlineBytes {
     this.bytes = bytes;
   }
 
-  /// Takes the array over: nobody changes it from now on.
+  /// Wraps the array without copying. The caller must not modify it afterwards.
   @JsonCreator
   public static InlineBytes of(byte[] bytes) {
     return new InlineBytes(bytes);
@@ -23,7 +24,7 @@ public final class InlineBytes {
     return bytes.length;
   }
 
-  /// To read from; a fresh view every time.
+  /// Returns a new read-only view of the bytes.
   public ByteBuffer view() {
     return ByteBuffer.wrap(bytes).asReadOnlyBuffer();
   }

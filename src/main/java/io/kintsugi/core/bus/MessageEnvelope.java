@@ -5,8 +5,8 @@ import io.vertx.core.buffer.Buffer;
 import io.vertx.core.eventbus.MessageCodec;
 import org.jspecify.annotations.Nullable;
 
-/// A record on its way over the event bus: the very object within a JVM, JSON between nodes. The
-/// receiver says which type it expects, so no class name crosses the wire.
+/// Carries a record over the event bus, by reference within a JVM and as JSON between nodes. The
+/// receiver supplies the expected type, so no class name is transmitted.
 public final class MessageEnvelope {
   private final @Nullable Record record;
   private final byte[] json;
@@ -28,8 +28,8 @@ public final class MessageEnvelope {
     return record == null ? json : JsonCodec.encode(record);
   }
 
-  /// Carries parcels. With `alwaysJson` even neighbours in one JVM get JSON, so that a test finds
-  /// what would not survive a wire.
+  /// The event bus codec. `alwaysJson` also serializes local messages, so that tests find records
+  /// that cannot be serialized.
   public record Codec(boolean alwaysJson)
       implements MessageCodec<MessageEnvelope, MessageEnvelope> {
     static final String NAME = "kintsugi.parcel";

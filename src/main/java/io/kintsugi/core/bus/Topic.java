@@ -1,7 +1,7 @@
 package io.kintsugi.core.bus;
 
-/// A published fact: any number of listeners, at most once, no reply. Events are hints; what must
-/// happen is a row in the catalog.
+/// A typed publish/subscribe address on the [MessageBus]. Events can be lost, so they are only
+/// hints. Work that must happen is recorded in the catalog.
 ///
-/// @param address `<feature>.event.<noun-participled>.v<major>`
+/// @param address `<feature>.event.<noun>-<past participle>.v<major>`
 public record Topic<E extends Record>(String address, Class<E> type) {}

@@ -26,13 +26,13 @@ import org.slf4j.LoggerFactory;
 public final class VertxMessageBus implements MessageBus {
   private static final Logger LOG = LoggerFactory.getLogger(VertxMessageBus.class);
 
-  /// Set by every test: even neighbours then speak JSON.
+  /// Set in tests to serialize local messages as well.
   private static final boolean ALWAYS_JSON = Boolean.getBoolean("kintsugi.bus.json");
 
-  /// As good as no limit for a question whose bytes are still on their way.
+  /// The effectively unlimited timeout that applies while a request body is streaming.
   private static final long BODY_MILLIS_MAX = Duration.ofDays(7).toMillis();
 
-  /// When a body fails, its answerer usually says why; how long to wait for that.
+  /// How long to wait after a body fails for the handler's error, which is usually more specific.
   private static final long REASON_MILLIS = 500;
 
   private final Vertx vertx;
@@ -45,7 +45,7 @@ public final class VertxMessageBus implements MessageBus {
     installCodecs(events);
   }
 
-  /// Makes [#registered] wait for one more thing.
+  /// Makes [#registered] also wait for this registration.
   public void awaitAlso(Future<Void> registration) {
     registrations.add(registration);
   }
@@ -56,7 +56,7 @@ public final class VertxMessageBus implements MessageBus {
         events.registerCodec(new MessageEnvelope.Codec(ALWAYS_JSON));
         events.registerCodec(new StreamFrame.Codec());
       } catch (IllegalStateException e) {
-        LOG.trace("codecs are there already", e);
+        LOG.trace("Codecs already registered", e);
       }
     }
   }
@@ -103,7 +103,7 @@ public final class VertxMessageBus implements MessageBus {
             giveUpAfter(
                 response,
                 call.timeoutMillis(),
-                KintsugiException.of(FailureCode.TIMEOUT, "no answer from " + call.address())))
+                KintsugiException.of(FailureCode.TIMEOUT, "Request to " + call.address() + " timed out after its body was sent")))
         .onFailure(cause -> giveUpAfter(response, REASON_MILLIS, KintsugiException.from(cause)));
     return response.future();
   }
@@ -121,7 +121,8 @@ public final class VertxMessageBus implements MessageBus {
     registrations.add(consumer.completion());
   }
 
-  /// Whatever happens there is an answer: an asker that waits in vain does not know what was done.
+  /// Invokes the handler and replies even if it throws, because a timeout would leave the outcome
+  /// unknown to the caller.
   private static <Q extends Record, A extends Record> void reply(
       RpcMethod<Q, A> call, Function<Q, Future<A>> answerer, Message<MessageEnvelope> message) {
     TraceContext.set(message.headers().get(TraceContext.HEADER));
@@ -146,7 +147,7 @@ public final class VertxMessageBus implements MessageBus {
       LOG.atError()
           .setCause(cause)
           .addKeyValue("code", failure.code())
-          .log("call={} failed", call.address());
+          .log("Request handler failed address={}", call.address());
     }
     message.fail(failure.code().status(), JsonCodec.text(FailureBody.of(failure)));
   }
@@ -157,9 +158,9 @@ public final class VertxMessageBus implements MessageBus {
     }
     return switch (reply.failureType()) {
       case TIMEOUT ->
-          KintsugiException.of(FailureCode.TIMEOUT, "no answer in time from " + call.address());
+          KintsugiException.of(FailureCode.TIMEOUT, "Request to " + call.address() + " timed out");
       case NO_HANDLERS ->
-          KintsugiException.of(FailureCode.UNAVAILABLE, "nobody answers " + call.address());
+          KintsugiException.of(FailureCode.UNAVAILABLE, "No handler is registered for " + call.address());
       case RECIPIENT_FAILURE -> said(reply);
       case ERROR -> KintsugiException.from(cause);
     };

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Typed requests and events on top of the Vert.x event bus.
 @NullMarked
 package io.kintsugi.core.bus;
 

@@ -9,18 +9,16 @@ import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
-/// Kills this process where it passes one [CrashPoint] for the n-th time.
+/// Kills this process when it reaches a [CrashPoint] for the n-th time.
 ///
-/// It sends SIGKILL to itself, so no thread does anything more: neither the one that came here,
-/// which does not return from the call, nor any other, once the kernel has told its core. No hook
-/// runs, no buffer of the JVM is written out.
+/// The process sends itself SIGKILL, so all threads stop immediately, no shutdown hook runs and no
+/// JVM buffer is flushed.
 final class CrashInjector {
   private static final int SIGKILL = 9;
 
-  /// What a shell says of one who was killed.
   private static final int KILLED = 128 + SIGKILL;
 
-  /// The third word: what is passed before the node serves does not count.
+  /// The suffix that excludes hits during startup from the count.
   private static final String SERVING = "serving";
 
   private final CrashPoint point;
@@ -29,7 +27,7 @@ final class CrashInjector {
   private final AtomicInteger passed = new AtomicInteger();
   private final int pid = (int) ProcessHandle.current().pid();
 
-  /// Found beforehand: nothing is to be loaded between the point and the end.
+  /// Resolved eagerly so that no class loading delays the kill.
   private final @Nullable MethodHandle kill = findKill();
 
   private CrashInjector(CrashPoint point, int passing, boolean counts) {
@@ -38,7 +36,7 @@ final class CrashInjector {
     this.counts = counts;
   }
 
-  /// Reads `<point>`, `<point>:<passing>` or `<point>:<passing>:serving`; null for null.
+  /// Parses `<point>[:<occurrence>[:serving]]`. Returns null if `spec` is null.
   static @Nullable CrashInjector of(@Nullable String text) {
     if (text == null) {
       return null;
@@ -58,13 +56,9 @@ final class CrashInjector {
 
   private static IllegalArgumentException refused(String text) {
     return new IllegalArgumentException(
-        CrashPoint.PROPERTY
-            + " must be <point>, <point>:<passing> or <point>:<passing>:serving, not '"
-            + text
-            + "'");
+        CrashPoint.PROPERTY + " must be <point>[:<occurrence>[:serving]], not '" + text + "'");
   }
 
-  /// From now on every passing counts.
   void serving() {
     counts = true;
   }
@@ -83,11 +77,11 @@ final class CrashInjector {
         Runtime.getRuntime().halt(KILLED);
       }
     }
-    // Where there is no such call. To files it is the same.
+    // Fallback for platforms without kill(2). The effect on files is the same.
     Runtime.getRuntime().halt(KILLED);
   }
 
-  // The signature below is that of POSIX, on which the whole safety of the call rests.
+  // The native call is safe because the descriptor matches the POSIX signature of kill(2).
   @SuppressWarnings("restricted")
   private static @Nullable MethodHandle findKill() {
     var linker = Linker.nativeLinker();

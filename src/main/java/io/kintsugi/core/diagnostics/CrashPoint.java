@@ -4,166 +4,167 @@ import java.util.Locale;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/// A step at which a process may die. A test starts a node with the system property
-/// `kintsugi.crash=<point>:<passing>`; the process then kills itself where it passes that point for
-/// that time. With `:serving` behind it, what a start passes does not count. Without the property a
-/// point is nothing.
+/// Named steps at which crash-recovery tests can kill the process.
+///
+/// With the system property `kintsugi.crash=<point>:<n>`, the process kills itself the n-th time it
+/// reaches that point. The suffix `:serving` ignores hits during startup. Without the property,
+/// crash points do nothing.
 public enum CrashPoint {
-  /// A write has the right to write, and nothing else.
+  /// A write has acquired its session.
   WRITE_BEGUN,
-  /// The geometry and the origins of a segment are chosen; nothing is written.
+  /// A segment's layout and origins are chosen, but nothing is written.
   WRITE_PLACED,
-  /// The first bytes of a shard's file are written, the others are not.
+  /// A shard file is partially written.
   SHARD_BEGUN,
-  /// All bytes of a shard's file are written, none is flushed.
+  /// A shard file is written but not flushed.
   SHARD_WRITTEN,
-  /// The shard's file is flushed; its name is not.
+  /// A shard file is flushed, but its directory is not.
   SHARD_FLUSHED,
-  /// File and folder are flushed; nobody was told.
+  /// A shard file and its directory are flushed; the response is not sent.
   SHARD_LANDED,
-  /// Enough shards are flushed; the catalog was not told.
+  /// A quorum of shards is durable; the commit is not requested.
   WRITE_LANDED,
-  /// Everything of a batch of commits is in its transaction; COMMIT was not sent.
+  /// Before a batch of object writes commits.
   COMMIT_OPEN,
-  /// A batch of commits is committed; no writer was told.
+  /// After a batch of object writes commits, before the responses.
   COMMIT_MADE,
-  /// The writer knows that it is committed; the client was not told.
+  /// The writer has the commit response; the client does not.
   WRITE_COMMITTED,
-  /// A pack is there with its name flushed, and empty.
+  /// An empty pack is created and its directory is flushed.
   PACK_CREATED,
-  /// Records are written to a pack; none is flushed.
+  /// Records are appended to a pack but not flushed.
   PACK_WRITTEN,
-  /// Records are flushed in a pack; nobody was told where.
+  /// Pack records are flushed; the response is not sent.
   PACK_FLUSHED,
-  /// A pack is to take no more; it is not closed.
+  /// A pack is sealed but not closed.
   PACK_SEALED,
-  /// A write or flush of a pack has failed; its records have not gone elsewhere.
+  /// A pack write or flush has failed; its records are not yet rewritten.
   PACK_POISONED,
-  /// A part is in its transaction; COMMIT was not sent.
+  /// Before a part commits.
   PART_OPEN,
-  /// A part is committed; nobody was told, the journal neither.
+  /// After a part commits, before journaling and the response.
   PART_MADE,
-  /// A completed upload is in its transaction; COMMIT was not sent.
+  /// Before a multipart completion commits.
   COMPLETE_OPEN,
-  /// A completed upload is committed; nobody was told, the journal neither.
+  /// After a multipart completion commits, before journaling and the response.
   COMPLETE_MADE,
-  /// The last byte of a copy's source is read and given on; its copy is not sealed.
+  /// A copy has read its entire source; the target is not sealed.
   COPY_READ,
-  /// Deletions are in their transaction; COMMIT was not sent.
+  /// Before deletions commit.
   DELETE_OPEN,
-  /// Deletions are committed; nobody was told, the journal neither.
+  /// After deletions commit, before journaling and the response.
   DELETE_MADE,
-  /// The journal has read what changed; no origin has it.
+  /// The journal has read new changes but not written them.
   JOURNAL_DUE,
-  /// A journal's record is written to one origin, unflushed.
+  /// A journal record is written to one origin but not flushed.
   JOURNAL_WRITTEN,
-  /// A journal's record is flushed on one origin; nobody was told.
+  /// A journal record is flushed on one origin; the response is not sent.
   JOURNAL_FLUSHED,
-  /// The journal has a change that waited for it; who asked for the change was not told.
+  /// A change is journaled; the caller that waits for it is not notified.
   JOURNAL_REACHED,
-  /// A heal is claimed; nothing was read for it.
+  /// A heal task is claimed; nothing is read.
   HEAL_CLAIMED,
-  /// Every block of a pass is read, rebuilt and written, nothing is compared or sealed; of a batch
-  /// of records, all are read and nothing is written.
+  /// Blocks are reconstructed and written, but not verified or sealed. In a pack batch, records are
+  /// read but not written.
   HEAL_READ,
-  /// The rebuilt shards are flushed; they were not read back.
+  /// Reconstructed shards are flushed but not read back.
   HEAL_BUILT,
-  /// The rebuilt shards are read back; no row points to them.
+  /// Reconstructed shards are verified; their locations are not updated.
   HEAL_PROVEN,
-  /// Rows point to the rebuilt shards in a transaction; COMMIT was not sent.
+  /// Before a shard location update commits.
   MOVE_OPEN,
-  /// Rows point to the rebuilt shards; the healer was not told.
+  /// After a shard location update commits, before the response.
   MOVE_MADE,
-  /// The healer knows that the rows were moved; the proof is not recorded.
+  /// The healer has updated the locations; the verification result is not recorded.
   HEAL_MOVED,
-  /// The end of a heal is in its transaction; COMMIT was not sent.
+  /// Before a heal completion commits.
   SETTLE_OPEN,
-  /// The end of a heal is recorded; the healer was not told.
+  /// After a heal completion commits, before the response.
   SETTLE_MADE,
-  /// Dead segments have become remnants in a transaction; COMMIT was not sent.
+  /// Before the conversion of dead segments to garbage shards commits.
   RETIRE_OPEN,
-  /// Dead segments have become remnants; the collector was not told.
+  /// After dead segments become garbage shards, before the response.
   RETIRE_MADE,
-  /// The collector knows which remnants may go; none is removed.
+  /// GC has listed deletable shards but not deleted any.
   COLLECT_LISTED,
-  /// A file is to be removed, and is there.
+  /// Before a file is deleted.
   CLEAR_REMOVE,
-  /// A file is removed; its folder is not flushed.
+  /// A file is deleted; its directory is not flushed.
   CLEAR_REMOVED,
-  /// The folders of what was removed or moved are flushed; nobody was told.
+  /// Directories are flushed after deletions or moves; the response is not sent.
   CLEAR_FLUSHED,
-  /// The collector knows that remnants are gone; the catalog was not told.
+  /// GC has deleted garbage shards but not reported them to the catalog.
   COLLECT_CLEARED,
-  /// Remnants are confirmed to be gone in a transaction; COMMIT was not sent.
+  /// Before the confirmation of deleted garbage shards commits.
   CONFIRM_OPEN,
-  /// Remnants are confirmed to be gone; the collector was not told.
+  /// After the confirmation of deleted garbage shards commits, before the response.
   CONFIRM_MADE,
-  /// Names without a row are condemned; it is not marked when.
+  /// Orphans are marked for deletion; the time of marking is not recorded.
   CONDEMN_MADE,
-  /// The collector knows what is to become of condemned names; nothing is done to them.
+  /// GC has classified marked orphans but not acted on them.
   COLLECT_JUDGED,
-  /// A condemned file is to be moved to quarantine, and is where it was.
+  /// Before an orphan is moved to quarantine.
   CLEAR_MOVE,
-  /// A condemned file is moved to quarantine; no folder is flushed.
+  /// An orphan is moved to quarantine; no directory is flushed.
   CLEAR_MOVED,
-  /// A file of which a row speaks is moved back from quarantine; no folder is flushed.
+  /// A referenced file is restored from quarantine; no directory is flushed.
   CLEAR_RESTORED,
-  /// What became of condemned names is in its transaction; COMMIT was not sent.
+  /// Before the outcome for marked orphans commits.
   FATE_OPEN,
-  /// What became of condemned names is recorded; the collector was not told.
+  /// After the outcome for marked orphans commits, before the response.
   FATE_MADE,
-  /// What lives in a sparse pack is read and verified; nothing is copied.
+  /// The live records of a sparse pack are verified but not copied.
   COMPACT_READ,
-  /// The copies of what lives in a sparse pack are flushed; nobody was told where.
+  /// Copies of the live records are flushed; the response is not sent.
   COMPACT_COPIED,
-  /// Rows point to the copies in a transaction; COMMIT was not sent.
+  /// Before the new locations of compacted records commit.
   RECORDS_OPEN,
-  /// Rows point to the copies; the compactor was not told.
+  /// After the new locations of compacted records commit, before the response.
   RECORDS_MADE,
-  /// The compactor knows that the rows were moved; it goes on with the same pack.
+  /// The compactor has relocated one batch and continues with the same pack.
   COMPACT_MOVED,
-  /// Nothing alive is left in a pack; it is not condemned.
+  /// A pack has no live records but is not marked for deletion.
   COMPACT_LEFT,
   /// A pack is moved to quarantine; no folder is flushed.
   PACK_QUARANTINED,
-  /// A pack is removed from quarantine; the folder is not flushed.
+  /// A pack is deleted from quarantine; the directory is not flushed.
   PACK_REMOVED,
-  /// A file for a tree is flushed on every origin it goes to; nobody sees it.
+  /// A tree file is flushed on all target origins but not visible.
   TREE_SEALED,
-  /// It is noted what is about to be written to a tree; no copy bears its name.
+  /// A tree write intent is recorded; no replica has its final name.
   TREE_NOTED,
-  /// A copy of a file bears its name; the others need not yet.
+  /// At least one replica of a tree file has its final name.
   TREE_PUBLISHED,
-  /// A key of a tree is noted to be deleted; its files are there.
+  /// A tree delete intent is recorded; the files still exist.
   TREE_BURIED;
 
-  /// The property that arms one.
+  /// The system property that selects a crash point.
   public static final String PROPERTY = "kintsugi.crash";
 
-  /// A constant, so that the check of a node that is not to crash is compiled away.
+  /// A constant, so that the JIT compiler removes the checks when no crash is configured.
   private static final @Nullable CrashInjector FUSE =
       CrashInjector.of(System.getProperty(PROPERTY));
 
-  /// Ends the process, if it was to end here.
+  /// Kills the process if it is configured to crash at this occurrence of this point.
   public void pass() {
     if (FUSE != null) {
       FUSE.pass(this);
     }
   }
 
-  /// The start is over, and clients are served from now on.
+  /// Signals that startup has finished.
   public static void serving() {
     if (FUSE != null) {
       FUSE.serving();
     }
   }
 
-  /// As it is named outside: `write.begun`.
+  /// Returns the name used in the system property, such as `write.begun`.
   public String word() {
     return name().toLowerCase(Locale.ROOT).replace('_', '.');
   }
 
-  /// What this process was told to die of.
+  /// Returns the configured crash point and occurrence, if any.
   public static Optional<String> armed() {
     return Optional.ofNullable(FUSE).map(CrashInjector::toString);
   }

@@ -10,14 +10,14 @@ import java.util.List;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// One line per log event: text for people, or a JSON object for machines. `task`, `bucket`,
-/// `object` and `code` come from the event's key-value pairs (`code` also from a
-/// [KintsugiException] that was thrown), `trace` from the work going on.
+/// Formats each log event as one line of text or JSON. The fields `task`, `bucket`, `object` and
+/// `code` come from the event's key-value pairs (`code` also from a logged [KintsugiException]),
+/// and `trace` from [TraceContext].
 ///
-/// In text a stack trace follows in indented lines; nothing that was logged can begin a line of its
-/// own, so a key or message from outside cannot pass for an event.
+/// The text format replaces control characters and indents stack traces, so untrusted input cannot
+/// forge a log line.
 public final class LogLayout extends LayoutBase<ILoggingEvent> {
-  /// What starts and stops the features; its classes lie in no feature's package.
+  /// The feature name for classes in the root package.
   static final String NODE = "node";
 
   private static final String OURS = "io.kintsugi.";
@@ -106,7 +106,7 @@ public final class LogLayout extends LayoutBase<ILoggingEvent> {
         : null;
   }
 
-  /// The feature (or library) that speaks: the package below ours.
+  /// Returns the feature package of a Kintsugi logger, or the simple name of a library logger.
   static String feature(String logger) {
     if (!logger.startsWith(OURS)) {
       return logger.substring(logger.lastIndexOf('.') + 1);

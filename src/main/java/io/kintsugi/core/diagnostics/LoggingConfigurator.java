@@ -14,13 +14,13 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.slf4j.LoggerFactory;
 
-/// What is logged, and how: one line an event on the standard error, a level per feature that can
-/// change at run time.
+/// Configures logging to standard error and manages per-feature log levels at run time.
 public final class LoggingConfigurator {
   private static final String ROOT = "root";
   private static final String OURS = "io.kintsugi.";
 
-  /// The node itself lies in the package of all; its level must not become theirs.
+  /// The node's level is set on its class, because all features would inherit a level set on its
+  /// package.
   private static final String NODE_CLASS = OURS + "Node";
 
   private static final List<String> LEVELS =
@@ -28,10 +28,10 @@ public final class LoggingConfigurator {
 
   private LoggingConfigurator() {}
 
-  /// Sets format and levels of the whole process.
+  /// Sets the log format and levels of the process.
   ///
-  /// @param format text or json
-  /// @param levels by feature, or `root`
+  /// @param format `text` or `json`
+  /// @param levels levels by feature name or `root`
   public static void apply(String node, String format, Map<String, String> levels) {
     var context = context();
     var layout = new LogLayout(node, format.equals("json"));
@@ -62,21 +62,19 @@ public final class LoggingConfigurator {
     if (!feature.equals(ROOT) && !feature.equals(LogLayout.NODE) && !isFeature(feature)) {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST,
-          "no feature is called "
-              + feature
-              + "; they are called as in verticles.json, and there are node and root");
+          "Unknown feature " + feature + ". Use a name from verticles.json, node or root.");
     }
     logger(feature).setLevel(Level.valueOf(word.toUpperCase(Locale.ROOT)));
   }
 
-  /// Whether a package of ours is called so; it need not have said anything yet.
+  /// Checks for the package itself, because the feature may not have created a logger yet.
   private static boolean isFeature(String name) {
     return name.matches("[a-z0-9]{1,32}")
         && LoggingConfigurator.class.getResource("/io/kintsugi/" + name + "/package-info.class")
             != null;
   }
 
-  /// The levels that were set, by feature.
+  /// Returns the explicitly set levels by feature.
   public static Map<String, String> levels() {
     var levels = new TreeMap<String, String>();
     levels.put(ROOT, word(context().getLogger(Logger.ROOT_LOGGER_NAME).getLevel()));

@@ -11,22 +11,22 @@ import java.util.Objects;
 import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
-/// The id that ties together everything done for one request, on whatever verticle it is done. It
-/// travels with every question on the bus and stands in every line of the log.
+/// Holds the trace id of the current request. The id is propagated with every bus message and
+/// included in every log line.
 public final class TraceContext {
   private static final ContextLocal<String> LOCAL = ContextLocal.registerLocal(String.class);
   public static final String HEADER = "trace";
 
   private TraceContext() {}
 
-  /// The id of the work going on, or null outside of any.
+  /// Returns the current trace id, or null outside a request.
   public static @Nullable String current() {
     return Vertx.currentContext() instanceof ContextInternal context
         ? context.getLocal(LOCAL, AccessMode.CONCURRENT)
         : null;
   }
 
-  /// Names the work that goes on from here.
+  /// Sets the trace id of the current request's context.
   public static void set(@Nullable String trace) {
     if (trace != null
         && Vertx.currentContext() instanceof ContextInternal context
@@ -35,16 +35,16 @@ public final class TraceContext {
     }
   }
 
-  /// A fresh id: 16 hex digits.
+  /// Returns a random id of 16 hex digits.
   public static String fresh() {
     return HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextLong());
   }
 
-  /// Makes sure the id has its place in every context before the first one is made.
+  /// Registers the context-local slot before Vert.x creates its first context.
   public static final class Provider implements VertxServiceProvider {
     @Override
     public void init(VertxBootstrap builder) {
-      // Not an assertion: that would be left out in production, and the place with it.
+      // Forces class initialization. An assert would be skipped in production.
       Objects.requireNonNull(LOCAL);
     }
   }

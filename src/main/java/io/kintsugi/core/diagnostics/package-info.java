@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Logging, request tracing and crash injection.
 @NullMarked
 package io.kintsugi.core.diagnostics;
 

@@ -5,38 +5,37 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.concurrent.LinkedBlockingDeque;
 
-/// The arrays in which whole blocks travel, used again and again by all threads of a process: a new
-/// one has to be cleared, and is in no cache of the processor. At most a sixteenth of the heap lies
-/// idle here; how many are in use is bounded by those who take them.
+/// A process-wide, thread-safe pool of block-sized arrays. Reuse avoids zeroing and CPU cache
+/// misses. Idle arrays occupy at most 1/16 of the heap; callers limit how many are in use.
 public final class BlockBufferPool {
-  /// Of an array that is pooled.
+  /// Only arrays of this length are pooled.
   public static final int BLOCK_BYTES = 256 * 1024;
 
   static final int IDLE_MAX =
       Math.clamp(Runtime.getRuntime().maxMemory() / 16 / BLOCK_BYTES, 1, 1024);
 
-  /// With assertions on, whoever reads what was given back finds nonsense always, not seldom.
+  /// With assertions enabled, released arrays are overwritten to expose use after release.
   private static final boolean SPOILS = BlockBufferPool.class.desiredAssertionStatus();
 
   private static final LinkedBlockingDeque<byte[]> IDLE = new LinkedBlockingDeque<>(IDLE_MAX);
 
   private BlockBufferPool() {}
 
-  /// An array of exactly this length. It may hold bytes of other objects.
+  /// Returns an array of exactly this length. It may contain data of other objects.
   public static byte[] take(int lengthBytes) {
     var idle = lengthBytes == BLOCK_BYTES ? IDLE.pollFirst() : null;
     return idle == null ? new byte[lengthBytes] : idle;
   }
 
-  /// A range of a buffer as an array that may be lent on: its very array if that was lent to the
-  /// caller alone, or is of no length that is pooled; else a copy.
+  /// Returns a range of a buffer as an array that the caller may pass to [#lease]. A block-sized
+  /// range is copied unless the caller holds its lease.
   public static byte[] takeOver(Buffer buffer, int from, int to) {
     return BufferLease.keep(buffer) || to - from != BLOCK_BYTES
         ? ZeroCopyBuffers.array(buffer, from, to)
         : buffer.getBytes(from, to);
   }
 
-  /// Once, when nobody reads or writes the array any more.
+  /// Returns an array to the pool. Call it once, after the last access.
   public static void giveBack(byte[] array) {
     if (array.length == BLOCK_BYTES) {
       if (SPOILS) {
@@ -46,7 +45,8 @@ public final class BlockBufferPool {
     }
   }
 
-  /// A range of an array that the caller has done with; see [BufferLease#giveBack].
+  /// Wraps a range of an array in a buffer that returns the array to the pool on
+  /// [BufferLease#release]. The caller gives up the array.
   public static Buffer lend(byte[] array, int offset, int lengthBytes) {
     if (array.length != BLOCK_BYTES) {
       return ZeroCopyBuffers.of(array, offset, lengthBytes);

@@ -7,32 +7,32 @@ import java.nio.ByteBuffer;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/// Memory of a pool that travels in buffers. It returns when the lender has closed the loan and
-/// each of its buffers was given back, on whichever thread that is.
+/// A thread-safe reference count for pooled memory that is shared through buffers. The memory
+/// returns to its pool when the owner has closed the lease and every buffer is released.
 ///
-/// A buffer has one holder; writing it to a stream makes the receiver that. Nobody has to give
-/// anything back: what is not is collected as any garbage. So in doubt, do not. Streams themselves
-/// never do, and who writes one buffer to several of them must [#keep] it first.
+/// A buffer has one holder, and writing it to a stream transfers it to the receiver. Releasing is
+/// optional, because unreleased memory is garbage collected; when in doubt, do not release. Streams
+/// never release buffers. Call [#detach] before writing one buffer to several streams.
 public final class BufferLease implements AutoCloseable {
   private final Runnable returned;
   private final AtomicInteger holders = new AtomicInteger(1);
   private final AtomicBoolean open = new AtomicBoolean(true);
 
-  /// @param returned called at most once, when nobody reads the memory any more
+  /// @param onReleased called at most once, when the last reference is released
   public BufferLease(Runnable returned) {
     this.returned = returned;
   }
 
-  /// Some of the memory, for one more holder; the lender's to ask, before it closes.
+  /// Creates a buffer for one more holder. Only the owner may call this, before closing the lease.
   public Buffer share(ByteBuffer bytes) {
     if (!open.get()) {
-      throw new IllegalStateException("the loan is closed");
+      throw new IllegalStateException("The buffer lease is closed");
     }
     holders.incrementAndGet();
     return new Share(bytes);
   }
 
-  /// The lender itself has done with the memory.
+  /// Releases the owner's reference.
   @Override
   public void close() {
     if (open.getAndSet(false)) {
@@ -40,17 +40,17 @@ public final class BufferLease implements AutoCloseable {
     }
   }
 
-  /// The holder has done with a buffer, and with all slices and views of it. Does nothing to one
-  /// that was not lent, and nothing a second time.
+  /// Releases a buffer, including its slices and views. Idempotent, and a no-op for ordinary
+  /// buffers.
   public static void giveBack(Buffer buffer) {
     if (buffer instanceof Share share && share.held.getAndSet(false)) {
       share.loan().leave();
     }
   }
 
-  /// Makes a buffer an ordinary one, which many may hold: its memory will never return.
+  /// Makes a buffer safe for several holders by never returning its memory to the pool.
   ///
-  /// @return whether it was lent until now
+  /// @return whether the buffer was leased before this call
   public static boolean keep(Buffer buffer) {
     return buffer instanceof Share share && share.held.getAndSet(false);
   }

@@ -9,7 +9,8 @@ import io.vertx.core.buffer.Buffer;
 import java.util.ArrayDeque;
 import org.jspecify.annotations.Nullable;
 
-/// The sending end of a stream: sends while there is credit, queues beyond it.
+/// The event bus implementation of [ByteStreamSink]. Sends data while it has credit and queues the
+/// rest.
 public final class BusStreamSink extends StreamEndpoint implements ByteStreamSink {
   private record Waiting(Buffer bytes, Promise<Void> sent) {}
 
@@ -59,12 +60,12 @@ public final class BusStreamSink extends StreamEndpoint implements ByteStreamSin
   }
 
   private static KintsugiException unexpected(StreamFrame frame) {
-    return KintsugiException.of(FailureCode.INTERNAL_ERROR, "unexpected frame " + frame.kind());
+    return KintsugiException.of(FailureCode.INTERNAL_ERROR, "Unexpected stream frame " + frame.kind());
   }
 
   private void grant(long bytes) {
     creditBytes += bytes;
-    // Whoever waits for a write may write, end or abort as soon as it is told.
+    // Completing a write can re-enter write, end or abort.
     while (creditBytes > 0 && !queue.isEmpty()) {
       var waiting = queue.remove();
       send(waiting.bytes());
@@ -88,7 +89,7 @@ public final class BusStreamSink extends StreamEndpoint implements ByteStreamSin
     say(StreamFrame.Kind.DATA, nextNumber++, bytes);
   }
 
-  /// The end needs no credit, but it waits for a peer like the bytes before it.
+  /// Sends END once the peer is connected and the queue is empty. END consumes no credit.
   private void sendEnd() {
     if (ending && !endSent && !isEnded() && queue.isEmpty() && hasPeer()) {
       endSent = true;
@@ -120,7 +121,7 @@ public final class BusStreamSink extends StreamEndpoint implements ByteStreamSin
     return failure != null
         ? failure
         : KintsugiException.of(
-            FailureCode.CANCELLED, "the stream has ended; nothing can be written");
+            FailureCode.CANCELLED, "Cannot write to a stream that has ended");
   }
 
   @Override
@@ -185,7 +186,7 @@ public final class BusStreamSink extends StreamEndpoint implements ByteStreamSin
     return this;
   }
 
-  /// The receiver's window bounds the queue; there is nothing to set here.
+  /// Has no effect, because the receiver's window determines when the queue is full.
   @Override
   public BusStreamSink setWriteQueueMaxSize(int maxSize) {
     return this;

@@ -7,8 +7,7 @@ import io.vertx.core.buffer.Buffer;
 import java.util.ArrayDeque;
 import org.jspecify.annotations.Nullable;
 
-/// The receiving end of a stream: what has arrived and not been taken yet is at most one window
-/// (and the rest of the buffer that crossed its border).
+/// The event bus implementation of [ByteStreamSource]. Buffers at most one window plus one frame.
 public final class BusStreamSource extends StreamEndpoint implements ByteStreamSource {
   private final int windowBytes;
   private final ArrayDeque<Buffer> arrived = new ArrayDeque<>();
@@ -25,7 +24,7 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
 
   BusStreamSource(StreamMultiplexer hub, long stream, int windowBytes) {
     if (windowBytes < 1) {
-      throw new IllegalArgumentException("a window needs at least a byte, not " + windowBytes);
+      throw new IllegalArgumentException("windowBytes must be positive: " + windowBytes);
     }
     this.windowBytes = windowBytes;
     super(hub, stream);
@@ -41,7 +40,6 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
     return new StreamTicket(hub.address(), stream, windowBytes);
   }
 
-  /// The most bytes that ever waited here to be taken.
   public long waitingBytesMax() {
     return waitingBytesMax;
   }
@@ -73,7 +71,7 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
       }
       default ->
           finish(
-              KintsugiException.of(FailureCode.INTERNAL_ERROR, "unexpected frame " + frame.kind()),
+              KintsugiException.of(FailureCode.INTERNAL_ERROR, "Unexpected stream frame " + frame.kind()),
               true);
     }
   }
@@ -86,7 +84,7 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
     var lost =
         KintsugiException.of(
             FailureCode.UNAVAILABLE,
-            "frame " + nextNumber + " was lost on the way; got " + frame.number());
+            "Stream frame " + nextNumber + " was lost; received frame " + frame.number());
     finish(lost, true);
     return false;
   }
@@ -101,7 +99,7 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
         handOver(handler, arrived.remove());
       }
     } catch (RuntimeException | Error e) {
-      // Its user has lost these bytes; going on would tear the object.
+      // The handler lost these bytes, so continuing would leave a gap in the data.
       finish(KintsugiException.from(e), true);
       throw e;
     } finally {
@@ -121,8 +119,7 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
     waitingBytes -= bytes.length();
     takenBytes += bytes.length();
     moved();
-    // Half a window at a time: often enough that the sender need not wait, seldom enough to be
-    // cheap.
+    // Returning credit every half window keeps the sender busy with few frames.
     if (takenBytes >= (windowBytes + 1) / 2 && !endArrived) {
       say(StreamFrame.Kind.CREDIT, takenBytes);
       takenBytes = 0;
@@ -177,7 +174,7 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
   public BusStreamSource fetch(long amount) {
     hub.here();
     if (amount < 0) {
-      throw new IllegalArgumentException("cannot fetch " + amount);
+      throw new IllegalArgumentException("amount must not be negative: " + amount);
     }
     demand = demand + amount < 0 ? Long.MAX_VALUE : demand + amount;
     deliver();

@@ -5,22 +5,23 @@ import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.streams.WriteStream;
 
-/// The sending end of a byte stream. It sends while the receiver has granted credit and queues what
-/// is written beyond it, so a writer must heed [#writeQueueFull]: nothing else bounds the queue. A
-/// buffer must not change once written: within a JVM it is handed over without a copy, and one of a
-/// [BufferLease] must not even be read any more.
+/// The sending end of a byte stream with credit-based flow control.
 ///
-/// Used on its verticle's context only. Every write completes, at the latest when the stream ends.
-/// A drain handler is called once, when there is room again or the stream has ended, and then
-/// forgotten. Handlers set after a failure are told of it at once.
+/// Writes beyond the receiver's credit are queued without limit, so callers must respect
+/// [#writeQueueFull]. Buffers are not copied within a JVM: do not modify a buffer after writing it,
+/// and do not even read one that belongs to a [BufferLease].
+///
+/// Confined to its verticle's context. Every write completes, at the latest when the stream ends. A
+/// drain handler fires once, when credit is available or the stream ends. Handlers set after a
+/// failure are notified immediately.
 public interface ByteStreamSink extends WriteStream<Buffer> {
-  /// What to put into the question of a push.
+  /// Returns the handle to include in a request so that its handler can accept this stream.
   StreamOffer offer();
 
-  /// Ends the stream as failed on both sides. Does nothing once it has ended.
+  /// Fails both ends of the stream. Has no effect after the stream has ended.
   void abort(KintsugiException failure);
 
-  /// Done when the receiver has been given every byte and the end; failed with a
-  /// [KintsugiException] when it cancelled, died, stayed silent, or this side aborted.
+  /// Completes when the receiver has consumed all data and the end. Fails with a
+  /// [KintsugiException] if this end aborts or the receiver cancels, stops or times out.
   Future<Void> done();
 }

@@ -4,18 +4,19 @@ import io.kintsugi.core.KintsugiException;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.streams.ReadStream;
 
-/// The receiving end of a byte stream. Credit goes back to the sender as bytes reach the handler,
-/// so pausing it stops the sender within one window. Its exception handler is given a
-/// [KintsugiException], also when it is set after the stream has failed. A handler that throws
-/// fails the stream.
+/// The receiving end of a byte stream with credit-based flow control.
 ///
-/// Used on its verticle's context only. The end waits, like the bytes before it, for somebody who
-/// wants it: until an end handler has been called the sender is not done.
+/// Credit is returned as data reaches the handler, so pausing stops the sender within one window.
+/// The exception handler receives a [KintsugiException], even if it is set after the failure. A
+/// handler that throws fails the stream.
+///
+/// Confined to its verticle's context. The sender does not complete until an end handler has been
+/// called.
 public interface ByteStreamSource extends ReadStream<Buffer> {
-  /// What to put into the question of a pull.
+  /// Returns the handle to include in a request so that its handler can connect to this stream.
   StreamTicket ticket();
 
-  /// Tells the sender to stop; nothing more reaches the handlers set so far. Does nothing once
-  /// ended.
+  /// Stops the sender without calling the current handlers again. Has no effect after the stream
+  /// has ended.
   void cancel(KintsugiException reason);
 }

@@ -8,13 +8,11 @@ import io.vertx.core.eventbus.MessageProducer;
 import io.vertx.core.internal.ContextInternal;
 import org.jspecify.annotations.Nullable;
 
-/// What both ends of a stream have in common: a number, a peer, and a watch over its life. It lives
-/// on the context it was made on, so what its handlers do belongs to the same work (see
-/// [TraceContext]).
+/// The base class of both stream ends: handshake, failure propagation, pings and timeouts. Handlers
+/// run on the context that created the endpoint, which preserves its [TraceContext].
 abstract class StreamEndpoint {
   private static final long NANOS_PER_MILLI = 1_000_000;
 
-  /// The other end, and the way to it.
   private record Peer(StreamFrame.Address address, MessageProducer<StreamFrame> road) {}
 
   final StreamMultiplexer hub;
@@ -36,15 +34,15 @@ abstract class StreamEndpoint {
     hub.add(this);
   }
 
-  /// Takes the failure to this end's user; the stream has ended by then.
+  /// Reports a failure to this endpoint's user, after the stream has ended.
   abstract void failed(KintsugiException failure);
 
   abstract void onFrame(StreamFrame frame);
 
-  /// The frame that tells the peer of a failure.
+  /// Returns the kind of frame that reports a failure to the peer.
   abstract StreamFrame.Kind failureKind();
 
-  /// The frame with which a peer makes itself known to this end.
+  /// Returns the kind of frame that the peer must send first.
   abstract StreamFrame.Kind greeting();
 
   final void meet(StreamFrame.Address address) {
@@ -59,7 +57,6 @@ abstract class StreamEndpoint {
     return ended;
   }
 
-  /// Why the stream failed, or null.
   final @Nullable KintsugiException failure() {
     return failure;
   }
@@ -72,7 +69,6 @@ abstract class StreamEndpoint {
     heardNanos = nowNanos;
   }
 
-  /// Runs later, on this stream's context.
   final void soon(Runnable task) {
     context.runOnContext(_ -> task.run());
   }
@@ -86,7 +82,7 @@ abstract class StreamEndpoint {
       meet(frame.from());
     } else if (peer == null || !peer.address().equals(frame.from())) {
       hub.turnAway(
-          frame, KintsugiException.of(FailureCode.CONFLICT, "the stream has another end already"));
+          frame, KintsugiException.of(FailureCode.CONFLICT, "The stream is already connected to another peer"));
       return;
     }
     heardNanos = System.nanoTime();
@@ -112,16 +108,15 @@ abstract class StreamEndpoint {
 
   private static KintsugiException unreachable() {
     return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "the other end of the stream cannot be reached");
+        FailureCode.UNAVAILABLE, "The stream peer is unreachable");
   }
 
-  /// Ends without failure.
   final void finish() {
     ended = true;
     hub.remove(this);
   }
 
-  /// Ends with a failure, once.
+  /// Fails the stream unless it has already ended.
   final void finish(KintsugiException reason, boolean tellPeer) {
     if (ended) {
       return;
@@ -144,11 +139,11 @@ abstract class StreamEndpoint {
     var limits = hub.limits();
     if (nowNanos - heardNanos > limits.silenceMillis() * NANOS_PER_MILLI) {
       finish(
-          KintsugiException.of(FailureCode.UNAVAILABLE, "the other end of the stream is silent"),
+          KintsugiException.of(FailureCode.UNAVAILABLE, "The stream peer is unresponsive"),
           true);
     } else if (nowNanos - movedNanos > limits.stallMillis() * NANOS_PER_MILLI) {
       finish(
-          KintsugiException.of(FailureCode.TIMEOUT, "no byte moved on the stream for too long"),
+          KintsugiException.of(FailureCode.TIMEOUT, "The stream timed out without transferring data"),
           true);
     } else if (nowNanos - saidNanos > limits.pingMillis() * NANOS_PER_MILLI) {
       say(StreamFrame.Kind.PING, 0);

@@ -8,27 +8,26 @@ import io.kintsugi.core.bus.FailureBody;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.eventbus.MessageCodec;
 
-/// One message of a byte stream.
+/// One message of the byte stream protocol.
 ///
-/// @param stream number of the stream at the hub it is sent to
-/// @param number of the frame for DATA and END (from 0, no gaps), bytes of credit for ACCEPT and
-///   CREDIT, else 0
-/// @param from the end that sent it, so that even a frame for a stream that is no more has an
-///   answer
-/// @param data object bytes for DATA; a failure as JSON for ERROR and CANCEL; else empty
+/// @param streamId the id of the stream at the destination multiplexer
+/// @param number a gapless sequence number from 0 for DATA and END, credit in bytes for ACCEPT and
+///     CREDIT, otherwise 0
+/// @param from the sending endpoint, so that frames for unknown streams can be rejected
+/// @param data the payload for DATA, a JSON failure for ERROR and CANCEL, otherwise empty
 public record StreamFrame(Kind kind, long stream, long number, Address from, Buffer data) {
   public enum Kind {
-    /// Receiver to sender: I take your offer.
+    /// Receiver to sender: accepts an offer.
     ACCEPT(1),
-    /// Sender to receiver: I connect to your ticket.
+    /// Sender to receiver: connects to a ticket.
     OPEN(2),
     DATA(3),
     END(4),
-    /// Receiver to sender: every byte and the end were handed over.
+    /// Receiver to sender: all data and the end were delivered.
     CLOSED(5),
-    /// Sender to receiver: it failed.
+    /// Sender to receiver: aborts the stream.
     ERROR(6),
-    /// Receiver to sender: stop.
+    /// Receiver to sender: cancels the stream.
     CANCEL(7),
     CREDIT(8),
     PING(9);
@@ -39,12 +38,12 @@ public record StreamFrame(Kind kind, long stream, long number, Address from, Buf
       this.code = (byte) code;
     }
 
-    /// Nothing follows it and nothing is said to it.
+    /// Returns whether this frame ends the stream and must not be replied to.
     boolean isLast() {
       return this == CLOSED || this == ERROR || this == CANCEL;
     }
 
-    /// What ends the stream of the one who sent this.
+    /// Returns the kind of frame that fails the endpoint that sent this one.
     Kind refusal() {
       return this == ACCEPT || this == CREDIT ? ERROR : CANCEL;
     }
@@ -55,11 +54,11 @@ public record StreamFrame(Kind kind, long stream, long number, Address from, Buf
           return kind;
         }
       }
-      throw new IllegalArgumentException("no kind of frame has code " + code);
+      throw new IllegalArgumentException("Unknown frame kind " + code);
     }
   }
 
-  /// Where an end of a stream is.
+  /// Identifies a stream endpoint.
   public record Address(String hub, long stream) {}
 
   static final Buffer NOTHING = Buffer.buffer(0);
@@ -68,7 +67,7 @@ public record StreamFrame(Kind kind, long stream, long number, Address from, Buf
     return Buffer.buffer(JsonCodec.encode(FailureBody.of(failure)));
   }
 
-  /// Carries frames. Within a JVM the frame is handed over as it is: nobody may change its bytes.
+  /// The event bus codec. Local frames are passed by reference and must not be modified.
   public static final class Codec implements MessageCodec<StreamFrame, StreamFrame> {
     static final String NAME = "kintsugi.frame";
 

@@ -20,19 +20,18 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/// The production [StreamTransport]: one registered address, many streams. Registering an address
-/// per stream would cost more than most streams do. It closes with its verticle, and tells every
-/// other end.
+/// The production [StreamTransport]. All streams of a verticle share one event bus address, because
+/// registering an address costs more than most streams. When the verticle stops, open streams fail
+/// and their peers are notified.
 public final class StreamMultiplexer implements StreamTransport, Closeable {
-  /// When a stream is given up.
+  /// Liveness settings for streams.
   ///
-  /// @param tickMillis how often streams are looked after
-  /// @param pingMillis a peer is pinged when it has heard nothing for this long
-  /// @param silenceMillis a peer that says nothing for this long is dead
-  /// @param stallMillis a stream on which no byte moves for this long is given up, however alive
-  ///   its ends are. This is also the floor rate, one byte in that time: a higher one would end
-  ///   streams that are slow by nature, such as the findings of a scan; an edge that knows its
-  ///   client can ask for more.
+  /// @param tickMillis the interval between timeout checks
+  /// @param pingMillis how long an endpoint may send nothing before it sends a ping
+  /// @param peerTimeoutMillis how long a peer may send nothing before it is considered dead
+  /// @param stallMillis how long a stream with a live peer may transfer no data. There is no
+  ///     minimum rate, because streams such as scan findings are inherently slow. Gateways may be
+  ///     stricter.
   public record Limits(long tickMillis, long pingMillis, long silenceMillis, long stallMillis) {
     public static final Limits USUAL =
         new Limits(1_000, 3_000, 30_000, Duration.ofMinutes(10).toMillis());
@@ -43,7 +42,6 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
           .setCodecName(StreamFrame.Codec.NAME)
           .setTracingPolicy(TracingPolicy.IGNORE);
 
-  /// How many reasons are kept for those who have not come yet.
   private static final int REASONS_MAX = 1_024;
 
   private final EventBus events;
@@ -103,7 +101,7 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
     return sink;
   }
 
-  /// Done when other nodes can send here.
+  /// Completes when other nodes can reach this multiplexer.
   public Future<Void> registered() {
     return registered;
   }
@@ -116,13 +114,12 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
     return limits;
   }
 
-  /// The context of the caller, which is this verticle's or one derived from it for a request.
+  /// Returns the current context, which must be this verticle's or a per-request duplicate of it.
   ContextInternal here() {
     var current = ContextInternal.current();
     if (current == null || !context.equals(current.unwrap()) || !current.isRunningOnContext()) {
       throw new IllegalStateException(
-          "a byte stream is used on the context of its verticle only, not on "
-              + Thread.currentThread());
+          "A byte stream must be used on its verticle's context, not on " + Thread.currentThread());
     }
     return current;
   }
@@ -131,7 +128,7 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
     streams.put(end.stream, end);
     if (closed) {
       context.runOnContext(
-          _ -> end.finish(unavailable("the other end of the stream was stopped"), true));
+          _ -> end.finish(unavailable("The stream peer was shut down"), true));
     }
   }
 
@@ -139,7 +136,7 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
     streams.remove(end.stream, end);
   }
 
-  /// Keeps the reason of a stream that ended before its other end came.
+  /// Stores the failure of a stream whose peer has not connected yet, to report it later.
   void remember(long stream, KintsugiException reason) {
     reasons.put(stream, reason);
   }
@@ -159,12 +156,12 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
     } else {
       turnAway(
           frame,
-          reasons.getOrDefault(frame.stream(), unavailable("the other end of the stream is gone")));
+          reasons.getOrDefault(frame.stream(), unavailable("The stream peer no longer exists")));
     }
   }
 
-  /// Ends the stream of one who speaks to a stream that does not know it. The last words of a
-  /// stream get no answer, or two hubs would answer each other for ever.
+  /// Fails the sender of an unexpected frame. Terminal frames get no reply, or two multiplexers
+  /// would reject each other forever.
   void turnAway(StreamFrame frame, KintsugiException reason) {
     if (!frame.kind().isLast()) {
       var from = new StreamFrame.Address(address, frame.stream());
@@ -177,7 +174,7 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
 
   private void tick() {
     long now = System.nanoTime();
-    // After this process itself stood still, what the others said meanwhile is yet to be read.
+    // After a pause of this process, frames from live peers may still be waiting in the queue.
     boolean stoodStill = now - tickedNanos > limits.silenceMillis() * 1_000_000 / 2;
     tickedNanos = now;
     for (var end : new ArrayList<>(streams.values())) {
@@ -193,7 +190,7 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
     context.runOnContext(_ -> {
       closed = true;
       new ArrayList<>(streams.values())
-          .forEach(end -> end.finish(unavailable("the other end of the stream was stopped"), true));
+          .forEach(end -> end.finish(unavailable("The stream peer was shut down"), true));
       completion.succeed();
     });
   }

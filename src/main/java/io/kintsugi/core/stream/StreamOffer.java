@@ -1,8 +1,7 @@
 package io.kintsugi.core.stream;
 
-/// Bytes that a sender holds ready, named in a question: the answerer takes them with
+/// Identifies the sending end of a stream in a request. The handler receives the data with
 /// [StreamTransport#accept].
 ///
-/// @param hub address of the sender's hub
-/// @param stream number of the stream there
+/// @param multiplexer the bus address of the sender's multiplexer
 public record StreamOffer(String hub, long stream) {}

@@ -1,9 +1,8 @@
 package io.kintsugi.core.stream;
 
-/// A place where bytes are awaited, named in a question: the answerer sends them with
+/// Identifies the receiving end of a stream in a request. The handler sends the data with
 /// [StreamTransport#connect].
 ///
-/// @param hub address of the receiver's hub
-/// @param stream number of the stream there
-/// @param windowBytes credit to start with
+/// @param multiplexer the bus address of the receiver's multiplexer
+/// @param windowBytes the sender's initial credit
 public record StreamTicket(String hub, long stream, int windowBytes) {}

@@ -1,16 +1,16 @@
 package io.kintsugi.core.stream;
 
-/// One end of every byte stream of one verticle instance: a single registered address (the hub) on
-/// which streams are told apart by number. Used on that verticle's context only.
+/// Creates flow-controlled byte streams between verticles. Confined to its verticle's context.
 ///
-/// Two ways to begin. *Push*: the sender makes an [#offer], puts [ByteStreamSink#offer] into a
-/// question, and the answerer [#accept]s it. *Pull*: the receiver makes an [#await], puts
-/// [ByteStreamSource#ticket] into a question, and the answerer [#connect]s to it.
+/// - Push: the sender calls [#offer] and includes [ByteStreamSink#offer] in a request. The handler
+///   calls [#accept].
+/// - Pull: the receiver calls [#listen] and includes [ByteStreamSource#ticket] in a request. The
+///   handler calls [#connect].
 public interface StreamTransport {
-  /// The credit a stream of one shard gets.
+  /// The flow-control window for shard streams.
   int SHARD_WINDOW_BYTES = 512 * 1024;
 
-  /// The credit a stream of a whole object gets.
+  /// The flow-control window for object streams.
   int OBJECT_WINDOW_BYTES = 2 * 1024 * 1024;
 
   /// The sending end of a push. It has no credit until the offer is accepted.
@@ -19,7 +19,7 @@ public interface StreamTransport {
   /// The receiving end of a push.
   ByteStreamSource accept(StreamOffer offer, int windowBytes);
 
-  /// The receiving end of a pull; it fails if nobody connects within the idle deadline.
+  /// The receiving end of a pull. It fails if no sender connects within the peer timeout.
   ByteStreamSource await(int windowBytes);
 
   /// The sending end of a pull.

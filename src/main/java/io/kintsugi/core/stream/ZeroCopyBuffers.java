@@ -5,8 +5,8 @@ import io.vertx.core.buffer.Buffer;
 import io.vertx.core.internal.buffer.BufferInternal;
 import java.nio.ByteBuffer;
 
-/// Arrays as buffers and back without a copy, which the public ways of [Buffer] make. Whoever hands
-/// an array over, or gets one, must not change it again.
+/// Converts between arrays and [Buffer]s without the copy that the public Vert.x API makes. A
+/// converted array must not be modified.
 public final class ZeroCopyBuffers {
   private ZeroCopyBuffers() {}
 
@@ -18,13 +18,12 @@ public final class ZeroCopyBuffers {
     return BufferInternal.buffer(Unpooled.wrappedBuffer(array, offset, length));
   }
 
-  /// The bytes of a buffer, to be read where they lie.
+  /// Returns a read-only view of the buffer.
   public static ByteBuffer view(Buffer buffer) {
     return ((BufferInternal) buffer).getByteBuf().nioBuffer().asReadOnlyBuffer();
   }
 
-  /// A range of a buffer as an array that is all of it: the very one that it was made of, if there
-  /// is one, else a copy.
+  /// Returns the backing array if the range covers it exactly, otherwise a copy of the range.
   public static byte[] array(Buffer buffer, int from, int to) {
     var bytes = ((BufferInternal) buffer).getByteBuf();
     boolean whole =

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Byte streams between verticles. They add credit-based flow control, which the event bus lacks.
 @NullMarked
 package io.kintsugi.core.stream;
 

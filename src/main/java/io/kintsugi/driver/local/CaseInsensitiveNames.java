@@ -13,21 +13,20 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import org.jspecify.annotations.Nullable;
 
-/// File systems that take no notice of case (FAT, exFAT, some folders of ext4, shares mounted so):
-/// there a file answers to names that it does not bear, and whoever writes to one of them, or
-/// removes it, does so to that file.
+/// Detects name collisions on case-insensitive file systems (FAT, exFAT, casefolded ext4, some
+/// shares), where writing or deleting `a.txt` would affect an existing `A.txt`.
 final class CaseInsensitiveNames {
   private CaseInsensitiveNames() {}
 
-  /// Fails like a name that is not there if what answers to this one bears another.
+  /// Throws [NoSuchFileException] if the name resolves only to a file with different case.
   static void requireListed(Path root, String name) throws IOException {
     if (other(root, name) != null) {
       throw new NoSuchFileException(name);
     }
   }
 
-  /// Fails with [DriverError.Alike] if a name, or one of the folders on the way, would be taken for
-  /// another that is there.
+  /// Fails with [DriverError.CaseConflict] if the name or an ancestor collides with an existing
+  /// entry.
   static void requireDistinct(Path root, String name) throws IOException, DriverException {
     var there = name;
     while (!there.isEmpty()
@@ -40,7 +39,7 @@ final class CaseInsensitiveNames {
     }
   }
 
-  /// The name that is borne by what answers to this one; null if it is this one.
+  /// Returns the stored spelling of the path if it differs from `name`, otherwise null.
   private static @Nullable String other(Path root, String name) throws IOException {
     if (!answersToAny(root, name)) {
       return null;
@@ -57,7 +56,7 @@ final class CaseInsensitiveNames {
     return same ? null : String.join("/", way);
   }
 
-  /// One question more, to which a file system that takes notice of case hardly ever has an answer.
+  /// A cheap pre-check that is almost always false on case-sensitive file systems.
   private static boolean answersToAny(Path root, String name) {
     var swapped = swapped(name);
     return !swapped.equals(name)
@@ -75,7 +74,8 @@ final class CaseInsensitiveNames {
     return swapped.toString();
   }
 
-  /// As the folder has it; the name itself where two differ in case alone, or none is found.
+  /// Returns the spelling in the directory listing, preferring an exact match; `name` if none
+  /// matches.
   private static String listed(Path directory, String name) throws IOException {
     var found = name;
     try (var entries = Files.newDirectoryStream(directory)) {

@@ -16,18 +16,17 @@ import java.util.ArrayDeque;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// An open file whose bytes come from the disk itself, past the page cache: what is read is what
-/// the disk holds, and nobody else's pages have to go for it.
+/// Reads a file with `O_DIRECT`, so that checks see what is on disk and do not evict other data
+/// from the page cache.
 record DirectIoReader(String name, FileChannel channel, OpenFileRegistry files)
     implements StorageDriver.Reading {
-  /// Positions, lengths and addresses are multiples of it, as is right for all blocks that it is a
-  /// multiple of.
+  /// Alignment of offsets, lengths and addresses. Valid for any block size that divides it.
   static final int ALIGNMENT = 1 << 12;
 
-  /// The JDK has it in a module that not every JDK has; null without it.
+  /// Null if this JDK lacks the optional module that defines the option.
   private static final @Nullable OpenOption PAST_CACHE = find();
 
-  /// Null where the file system does not read past the cache.
+  /// Returns null if direct I/O is not supported.
   static @Nullable DirectIoReader open(String name, Path path, OpenFileRegistry files)
       throws IOException, DriverException {
     if (PAST_CACHE == null) {
@@ -39,7 +38,7 @@ record DirectIoReader(String name, FileChannel channel, OpenFileRegistry files)
     } catch (NoSuchFileException e) {
       throw e;
     } catch (IOException e) {
-      // A file that cannot be opened at all will say so when it is opened in the usual way.
+      // The caller falls back to a buffered open, which reports any real error.
       return null;
     }
   }
@@ -106,7 +105,7 @@ record DirectIoReader(String name, FileChannel channel, OpenFileRegistry files)
     StorageDriver.Lent lent = null;
     try {
       var bytes = ErrnoMapper.attempt(name, () -> readSome(page.bytes(), lengthBytes, position));
-      // A read may also end early before a bad sector, which only the next one tells.
+      // A read can also stop short at a bad sector. The fallback read then reports the error.
       if (bytes.remaining() == lengthBytes || position + bytes.remaining() >= sizeBytes()) {
         lent = new StorageDriver.Lent(bytes, page.giveBack());
       }
@@ -118,7 +117,7 @@ record DirectIoReader(String name, FileChannel channel, OpenFileRegistry files)
     }
   }
 
-  /// One access to the disk; nothing at the end of the file.
+  /// Performs one read. Returns an empty buffer at the end of the file.
   private ByteBuffer readSome(ByteBuffer buffer, long wanted, long position) throws IOException {
     int skip = (int) (position % ALIGNMENT);
     long whole = Math.ceilDiv(skip + wanted, ALIGNMENT) * ALIGNMENT;

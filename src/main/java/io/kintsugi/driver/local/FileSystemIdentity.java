@@ -9,9 +9,8 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;
 
-/// By what a folder of this machine is known again: by its file system where that has a name of its
-/// own, else by the device below it. A device is whatever is in its slot, and may bear another
-/// number after each start of the machine.
+/// Computes a stable identity for a local directory from its file system id and inode. The device
+/// number is only a fallback, because it can change on reboot or be reused by another disk.
 final class FileSystemIdentity {
   private static final Path BY_UUID = Path.of("/dev/disk/by-uuid");
 
@@ -27,7 +26,7 @@ final class FileSystemIdentity {
       throws IOException, DriverException {
     var told = Files.readAttributes(directory, "unix:dev,ino,fileKey,isDirectory");
     if (!Boolean.TRUE.equals(told.get("isDirectory"))) {
-      throw new DriverException(new DriverError.Io("", "not a folder"));
+      throw new DriverException(new DriverError.Io("", "not a directory"));
     }
     return new FileSystemIdentity(told, statVfs.fileSystem(directory));
   }
@@ -36,7 +35,7 @@ final class FileSystemIdentity {
     return key(Optional.empty());
   }
 
-  /// @param otherwise what is known of its file system that has no name of its own
+  /// @param fallback the key to use if the file system has no stable id
   String key(Optional<String> otherwise) throws IOException {
     long device = told.get("dev") instanceof Long number ? number : 0;
     return name(fileSystem, device, BY_UUID)
@@ -49,14 +48,16 @@ final class FileSystemIdentity {
     return String.valueOf(told.get("ino"));
   }
 
-  /// By device and inode alone.
+  /// Returns a key based only on device number and inode.
   String deviceKey() {
     return String.valueOf(told.get("fileKey"));
   }
 
-  /// @param number as the file system tells it; some, such as XFS and FAT, tell that of their
-  ///   device
-  /// @param byUuid links to devices, named after the file systems on them
+  /// Returns an id that survives reboots, if the file system has one.
+  ///
+  /// @param fileSystemId `f_fsid`; some file systems, such as XFS and FAT, report the device number
+  ///     here
+  /// @param byUuid a directory of symlinks from file system UUIDs to devices
   static Optional<String> name(long number, long device, Path byUuid) throws IOException {
     if (number == 0 || number == StatVfs.UNKNOWN) {
       return Optional.empty();
@@ -81,7 +82,7 @@ final class FileSystemIdentity {
     try {
       return Files.getAttribute(link, "unix:rdev") instanceof Long number && number == device;
     } catch (NoSuchFileException _) {
-      // Just pulled out.
+      // The device was just removed.
       return false;
     }
   }

@@ -7,13 +7,13 @@ import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
-/// The [HugePages] that disks read into, outside of the heap: one for each thread that reads, and
-/// those that are lent, which are at most an eighth of the heap's size.
+/// Pools off-heap [HugePages] buffers for direct I/O: one per reading thread, plus leased buffers
+/// totaling at most an eighth of the maximum heap size.
 final class HugePagePool {
   static final int LENT_MAX =
       Math.clamp(Runtime.getRuntime().maxMemory() / 8 / HugePages.BYTES, 1, 256);
 
-  /// The last one used is the first to be used again: it may still be in the processor's cache.
+  /// LIFO, because the most recently used buffer may still be in the CPU cache.
   private static final ConcurrentLinkedDeque<ByteBuffer> IDLE = new ConcurrentLinkedDeque<>();
 
   private static final Semaphore LENDABLE = new Semaphore(LENT_MAX);
@@ -21,7 +21,7 @@ final class HugePagePool {
 
   private HugePagePool() {}
 
-  /// For the time of one read.
+  /// Returns a buffer for the duration of one read.
   static ByteBuffer take() {
     var idle = IDLE.pollFirst();
     return idle == null ? HugePages.allocate() : idle;
@@ -31,8 +31,8 @@ final class HugePagePool {
     IDLE.addFirst(page);
   }
 
-  /// For any time; null while too many are lent. A page that is forgotten is never used again,
-  /// since somebody may still have a view of it, but another may be lent in its place.
+  /// Leases a buffer indefinitely, or returns null at the limit. If a lease is leaked, its permit
+  /// is reclaimed but its buffer is never reused, because views of it may still exist.
   static StorageDriver.@Nullable Lent lend() {
     if (!LENDABLE.tryAcquire()) {
       return null;

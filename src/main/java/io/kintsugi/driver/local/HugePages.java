@@ -12,13 +12,11 @@ import java.lang.invoke.MethodHandle;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
-/// Memory in one piece, for a disk that reads into it by itself: it is told of each page apart, and
-/// of 512 small ones a virtual disk can take five times as long.
+/// Allocates physically contiguous 2 MiB buffers for direct I/O. Each page needs its own DMA
+/// descriptor, so a virtual disk can take five times as long to fill 512 small pages.
 final class HugePages {
-  /// Of one page.
   static final int BYTES = 2 << 20;
 
-  /// `MADV_DONTNEED` and `MADV_HUGEPAGE` of Linux.
   private static final int FORGET = 4;
 
   private static final int HUGE = 14;
@@ -27,10 +25,10 @@ final class HugePages {
 
   private HugePages() {}
 
-  /// One page; as many small ones where the system has no huge one to give.
+  /// Allocates one huge page, or the same size in regular pages if none is available.
   static ByteBuffer allocate() {
     var memory = Arena.ofAuto().allocate(BYTES, BYTES);
-    // It was cleared, so it has small pages already: these go, and the next touch gets a huge one.
+    // Zeroing already mapped small pages. Drop them so that the next access maps a huge one.
     advise(memory, HUGE);
     advise(memory, FORGET);
     return memory.asByteBuffer();
@@ -41,12 +39,12 @@ final class HugePages {
       try {
         int _ = (int) MADVISE.invokeExact(memory, memory.byteSize(), advice);
       } catch (Throwable e) {
-        throw new IllegalStateException("madvise cannot be called", e);
+        throw new IllegalStateException("Failed to call madvise", e);
       }
     }
   }
 
-  // The signature below is that of Linux, on which the whole safety of the call rests.
+  // The native call is safe only because the descriptor matches the Linux signature.
   @SuppressWarnings("restricted")
   private static @Nullable MethodHandle find() {
     boolean known = System.getProperty("os.name").equals("Linux") && ADDRESS.byteSize() == 8;

@@ -21,7 +21,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/// What a file system tells of its names.
+/// Reads directory pages and file metadata from a local file system.
 final class LocalDirectoryLister {
   private LocalDirectoryLister() {}
 
@@ -48,8 +48,8 @@ final class LocalDirectoryLister {
     Entry take() throws IOException;
   }
 
-  /// What is there under a name of a folder; null if it went meanwhile. One that errs hides none of
-  /// the others.
+  /// Returns null if the entry was concurrently deleted. An unreadable entry is marked as such, so
+  /// it does not fail the listing.
   static @Nullable Entry present(Path path, Look look) throws IOException {
     var name = LocalFileNameCodec.of(path);
     try {
@@ -96,8 +96,7 @@ final class LocalDirectoryLister {
     return file ? Kind.FILE : directory ? Kind.FOLDER : Kind.OTHER;
   }
 
-  /// Nobody can set the time of an inode's change, so no writing by way of the file system hides
-  /// from it.
+  /// Uses ctime, which cannot be set by applications and so reflects every write.
   private static String tag(Map<String, Object> told) {
     return told.get("ino") + "-" + time(told, "ctime").to(TimeUnit.NANOSECONDS);
   }

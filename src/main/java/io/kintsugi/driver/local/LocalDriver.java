@@ -32,7 +32,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// A folder of a local file system.
+/// A [StorageDriver] for a directory on a local file system.
 public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   private final Path root;
   private final StatVfs statVfs = new StatVfs();
@@ -46,7 +46,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
     return root;
   }
 
-  /// Called before anything is done below the root.
+  /// Hook that runs before every path access.
   void requirePresent(String name) throws DriverException {}
 
   @Override
@@ -54,7 +54,6 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
     return attempt("", () -> new Identity(key(FileSystemIdentity.of(resolve(""), statVfs))));
   }
 
-  /// By what the root is known again.
   String key(FileSystemIdentity found) throws IOException {
     return found.key();
   }
@@ -115,7 +114,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
         () -> LocalDirectoryLister.page(directory, resolve(directory), after, limit, tellsTags()));
   }
 
-  /// Whether the time of the last change of a file's inode can be trusted to be one.
+  /// Returns whether inode number and ctime reliably indicate changes.
   boolean tellsTags() {
     return true;
   }
@@ -181,7 +180,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
     }
   }
 
-  /// File systems of this machine take the time of the kernel's last tick.
+  /// Local file systems use the kernel's coarse clock, which advances once per tick.
   @Override
   public Duration timeGrain() {
     return Duration.ofMillis(50);
@@ -315,7 +314,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
           if (Files.exists(source) && directory != null && !directory.equals(root)) {
             createDirectory(directory);
           }
-          // Atomic: a name on another file system within the root is refused, not copied.
+          // ATOMIC_MOVE fails instead of copying if the target is on another file system.
           Files.move(source, target, ATOMIC_MOVE);
         });
   }
@@ -329,7 +328,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
     return attempt(
         "",
         () -> {
-          // Not by its FileStore, which wants a mount table that a chroot may lack.
+          // Avoids FileStore, which needs a mount table that a chroot may lack.
           var directory = resolve("").toRealPath().toFile();
           return new Space(
               directory.getTotalSpace(), directory.getUsableSpace(), statVfs.freeInodes(root));
@@ -368,11 +367,11 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
       return name.isEmpty() ? root : LocalFileNameCodec.find(root, name);
     } catch (InvalidPathException e) {
       throw new DriverException(
-          new DriverError.Unsayable(name, "the file system cannot say it"), e);
+          new DriverError.Unsayable(name, "the file system cannot represent it"), e);
     }
   }
 
-  /// On Linux a folder can be opened for reading and forced like a file.
+  /// On Linux a directory can be opened for reading and fsynced like a file.
   private static void force(@Nullable Path path) throws IOException {
     if (path != null) {
       try (var channel = FileChannel.open(path, READ)) {

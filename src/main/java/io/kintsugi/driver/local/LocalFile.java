@@ -15,7 +15,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Instant;
 
-/// An open file of a file system, in the ways that the port knows.
+/// The file handles of [LocalDriver], implemented on [FileChannel].
 final class LocalFile {
   private LocalFile() {}
 
@@ -53,7 +53,7 @@ final class LocalFile {
     }
   }
 
-  /// Written beside its name, and then moved there.
+  /// Writes a temporary file and renames it over the target.
   static final class Replacing implements StorageDriver.Publishing {
     private final String name;
     private final FileChannel channel;
@@ -123,7 +123,7 @@ final class LocalFile {
           });
     }
 
-    /// Flushes the length too, as far as it is needed to find the bytes, but not the times.
+    /// Uses fdatasync, which persists the length but not the timestamps.
     @Override
     public void flush() throws DriverException {
       perform(name, () -> channel.force(false));

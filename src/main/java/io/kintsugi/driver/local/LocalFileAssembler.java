@@ -19,13 +19,11 @@ import java.nio.file.attribute.FileTime;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
-/// A file of a file system that is put together beside its name: ranges of another go there within
-/// the kernel, which shares their blocks where the file system can.
+/// Assembles a temporary file from new bytes and ranges of a base file, then renames it over the
+/// target. The kernel copies the ranges, using reflinks where supported.
 final class LocalFileAssembler implements StorageDriver.Assembling {
   static final StorageDriver.Copying COPYING = new StorageDriver.Copying.Within(1, 1 << 20);
 
-  /// @param passing where it is put together
-  /// @param target what it is to replace
   record Beside(Path passing, Path target) {}
 
   private final LocalDriver driver;
@@ -68,7 +66,7 @@ final class LocalFileAssembler implements StorageDriver.Assembling {
   public void copy(long position, long lengthBytes) throws DriverException {
     var from = base;
     if (from == null) {
-      throw new DriverException(new DriverError.Io(name, "there is nothing to copy from"));
+      throw new DriverException(new DriverError.Io(name, "no base file to copy from"));
     }
     perform(
         name,
@@ -76,7 +74,7 @@ final class LocalFileAssembler implements StorageDriver.Assembling {
           for (long done = 0; done < lengthBytes; ) {
             long moved = from.transferTo(position + done, lengthBytes - done, file);
             if (moved <= 0) {
-              throw new EOFException("the other file is shorter than that");
+              throw new EOFException("range extends past the end of the base file");
             }
             done += moved;
           }
@@ -117,7 +115,7 @@ final class LocalFileAssembler implements StorageDriver.Assembling {
         });
   }
 
-  /// To take the name changes nothing of the time, and whoever writes to it later does.
+  /// The rename preserves the modification time, so a different time means a later write.
   @Override
   public StorageDriver.@Nullable Entry published() throws DriverException {
     var told = modified == null ? null : driver.stat(name);

@@ -11,9 +11,10 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.HexFormat;
 
-/// Names of local files as text, and back. Old disks bear names that are no UTF-8, such as Latin-1,
-/// and for these Java has one sign alone: so each byte that means nothing is told as a character
-/// for private use, from U+EF80 on, by which the file is found again.
+/// Converts local file names to strings and back without loss, even if they are not valid UTF-8.
+///
+/// Java decodes every invalid byte, such as Latin-1 on old disks, as U+FFFD. This class maps those
+/// bytes to the private-use range U+EF80 to U+EFFF instead, so the file can still be opened.
 final class LocalFileNameCodec {
   private static final char MEANINGLESS = '\uFFFD';
   private static final int FIRST = 0xEF80;
@@ -21,13 +22,13 @@ final class LocalFileNameCodec {
 
   private LocalFileNameCodec() {}
 
-  /// The last name of a path that a folder has told.
+  /// Decodes the last segment of a path obtained from a directory listing.
   static String of(Path path) {
     var text = String.valueOf(path.getFileName());
     return text.indexOf(MEANINGLESS) < 0 ? text : text(bytes(path));
   }
 
-  /// Only as a URI does a path tell its bytes.
+  /// A Path exposes its raw bytes only through its URI.
   private static byte[] bytes(Path path) {
     var whole = path.toUri().getRawPath();
     int end = whole.endsWith("/") ? whole.length() - 1 : whole.length();
@@ -58,7 +59,7 @@ final class LocalFileNameCodec {
     return text.flip().toString();
   }
 
-  /// What bears a name below a root.
+  /// Resolves a name against the root, restoring escaped bytes unless the literal name exists.
   static Path find(Path root, String name) {
     var path = root.resolve(name);
     if (name.chars().noneMatch(LocalFileNameCodec::isByte) || Files.exists(path, NOFOLLOW_LINKS)) {

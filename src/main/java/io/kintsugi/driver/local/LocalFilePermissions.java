@@ -8,18 +8,17 @@ import java.nio.file.Path;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Whose a file is, and who may do what with it.
+/// Copies ownership and mode to a replacement file, so that existing users keep access and private
+/// content stays private.
 final class LocalFilePermissions {
   private static final int ALL = 0777;
   private static final int GROUP = 0070;
 
   private LocalFilePermissions() {}
 
-  /// Has a new file belong to those to whom another belongs, as far as this process may say so: it
-  /// is to take that one's place, where people and their programs expect to go on, or holds what
-  /// only some may read.
+  /// Copies owner, group and mode as far as this process is permitted to.
   ///
-  /// @return false if there is no other one
+  /// @return false if the source's attributes cannot be read
   static boolean take(Path from, Path made) {
     Map<String, Object> told;
     try {
@@ -29,7 +28,7 @@ final class LocalFilePermissions {
     }
     set(made, "unix:gid", told.get("gid"));
     boolean theirs = set(made, "unix:uid", told.get("uid"));
-    // Where it stays ours, what only its owner may do would keep him out.
+    // If chown failed, an owner-only mode would lock out the original owner.
     if (told.get("mode") instanceof Integer mode && (theirs || (mode & GROUP) != 0)) {
       set(made, "unix:mode", mode & ALL);
     }

@@ -3,13 +3,12 @@ package io.kintsugi.driver.local;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/// A folder of a file system that lies elsewhere and is mounted here.
+/// Settings for a [MountedDriver].
 ///
-/// @param path the root of the place
-/// @param mountPoint where something must be mounted before anything is done below `path`; null:
-///   the mount is not looked for
+/// @param path the backend root
+/// @param mountPoint the path that must be mounted before any access; null disables the check
 public record MountSettings(Path path, @Nullable Path mountPoint) {
-  /// A mount that is used from its top.
+  /// Uses the mount point itself as the root.
   public MountSettings(Path path) {
     this(path, path);
   }

@@ -5,14 +5,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 
-/// What is mounted where, as the kernel tells it without asking any of the mounts.
+/// Queries `/proc/self/mountinfo`, which does not touch the mounts and so cannot hang on them.
 public final class MountTable {
   private static final Path TABLE = Path.of("/proc/self/mountinfo");
   private static final int MOUNT_POINT_AT = 4;
 
   private MountTable() {}
 
-  /// Whether something is mounted at exactly this path, which is absolute and without links.
+  /// Returns whether this exact path is a mount point. It must be absolute and free of symlinks.
   public static boolean has(Path mountPoint) throws IOException {
     return Files.readAllLines(TABLE).stream().anyMatch(line -> tells(line, mountPoint.toString()));
   }
@@ -22,7 +22,7 @@ public final class MountTable {
     return fields.length > MOUNT_POINT_AT && unescape(fields[MOUNT_POINT_AT]).equals(mountPoint);
   }
 
-  /// What is mounted there, by its kind and its source, and which part of that.
+  /// Returns the file system type, source and root of the topmost mount at the path.
   static Optional<String> source(Path mountPoint) throws IOException {
     return Files.readAllLines(TABLE).stream()
         .filter(line -> tells(line, mountPoint.toString()))
@@ -37,21 +37,20 @@ public final class MountTable {
     return kind[0] + " " + unescape(kind[1]) + " " + unescape(line.split(" ", 5)[3]);
   }
 
-  /// Whether the server behind this mount copies ranges of files when the kernel asks it to.
   static boolean copiesAtServer(Path mountPoint) throws IOException {
     return Files.readAllLines(TABLE).stream()
         .filter(line -> tells(line, mountPoint.toString()))
         .anyMatch(MountTable::isNfs42);
   }
 
-  /// What is behind the hyphen: kind, server, options.
+  /// The fields after the hyphen are type, source and options.
   static boolean isNfs42(String line) {
     int hyphen = line.indexOf(" - ");
     var rest = hyphen < 0 ? "" : line.substring(hyphen + 3);
     return rest.startsWith("nfs4 ") && rest.matches(".*[ ,]vers=4\\.[2-9]([ ,].*)?");
   }
 
-  /// The kernel writes blanks and their like as three octal digits.
+  /// The kernel escapes whitespace and backslashes as three octal digits.
   private static String unescape(String field) {
     return field
         .replace("\\040", " ")

@@ -10,9 +10,9 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// A folder of a mounted file system, such as NFS. Its server may go away, then every call hangs;
-/// and the mount may go away, then an empty folder of the local disk stands there, which is never
-/// taken for it.
+/// A [StorageDriver] for a mounted file system such as NFS. It checks the mount before every
+/// access, so that the empty directory under a lost mount is never mistaken for the origin. Calls
+/// may hang while the server is down.
 public final class MountedDriver extends LocalDriver {
   private final @Nullable Path mountPoint;
 
@@ -22,8 +22,7 @@ public final class MountedDriver extends LocalDriver {
     mountPoint = point == null ? null : point.toAbsolutePath().normalize();
   }
 
-  /// The kernel's table is asked each time: it answers though the mount hangs, and what was true a
-  /// moment ago does not count.
+  /// Not cached, because the mount can disappear at any time.
   @Override
   void requirePresent(String name) throws DriverException {
     if (mountPoint != null && !ErrnoMapper.attempt(name, () -> MountTable.has(mountPoint))) {
@@ -32,8 +31,7 @@ public final class MountedDriver extends LocalDriver {
     }
   }
 
-  /// Mounts of a network have no number of their own, and the kernel numbers them anew each time:
-  /// what is mounted says which one it is.
+  /// Network mounts have no stable id or device number, so the mount source identifies them.
   @Override
   String key(FileSystemIdentity found) throws IOException {
     return found.key(
@@ -41,42 +39,41 @@ public final class MountedDriver extends LocalDriver {
             ? Optional.empty()
             : MountTable.source(mountPoint)
                 .map(source ->
-                    // FUSE numbers files in the order in which somebody asks for them.
+                    // FUSE assigns inode numbers in lookup order, so they are not stable.
                     source.startsWith("fuse")
                         ? "mount=" + source + ",path=" + mountPoint.relativize(root())
                         : "mount=" + source + ",ino=" + found.inode()));
   }
 
-  /// Never past the cache: what that means is the server's affair, and not each mount can do it.
+  /// Does not use direct I/O, whose support and semantics depend on the server.
   @Override
   public Reading openUncached(String name) throws DriverException {
     return openRead(name);
   }
 
-  /// Only NFS from 4.2 on has its server copy: elsewhere the kernel reads all of it and writes it
-  /// again.
+  /// Requires NFS 4.2. On other mounts the kernel would read the data and write it back.
   @Override
   public Copying copying() throws DriverException {
     boolean serverCopies =
         mountPoint != null && ErrnoMapper.attempt("", () -> MountTable.copiesAtServer(mountPoint));
     return serverCopies
         ? LocalFileAssembler.COPYING
-        : new Copying.Never("only a mount of NFS 4.2 has its server copy ranges");
+        : new Copying.Never("server-side range copies require an NFS 4.2 mount");
   }
 
-  /// Some servers tell times in seconds.
+  /// Some servers report times in whole seconds.
   @Override
   public Duration timeGrain() {
     return Duration.ofSeconds(2);
   }
 
-  /// Servers keep other clocks, and some mounts number their files anew each time.
+  /// Server clocks differ, and some mounts renumber inodes on every mount.
   @Override
   boolean tellsTags() {
     return false;
   }
 
-  /// The kernel tells only of changes that were made by way of this mount.
+  /// Unsupported, because inotify does not see changes made by other clients.
   @Override
   public @Nullable Watching watch(String directory, Consumer<Change> listener) {
     return null;

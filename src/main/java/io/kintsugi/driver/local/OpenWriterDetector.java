@@ -12,10 +12,10 @@ import java.lang.invoke.MethodHandle;
 import java.nio.file.Path;
 import java.util.Arrays;
 
-/// Whether anybody has a file open for writing, as far as Linux tells: it gives nobody a read lease
-/// on such a file. What is written to a file that was replaced since it was opened is lost.
+/// Detects whether any process has a file open for writing, by requesting a Linux read lease, which
+/// is refused in that case. Replacing such a file would lose that process's later writes.
 final class OpenWriterDetector {
-  /// `O_RDONLY | O_NONBLOCK | O_CLOEXEC`: it waits for nobody.
+  /// `O_RDONLY | O_NONBLOCK | O_CLOEXEC`.
   private static final int OPEN = 0x80800;
 
   private static final int F_SETSIG = 10;
@@ -23,8 +23,7 @@ final class OpenWriterDetector {
   private static final int F_RDLCK = 0;
   private static final int EAGAIN = 11;
 
-  /// Told to who holds a lease that somebody else waits for; it is ignored, the usual one would end
-  /// the process.
+  /// The lease-break signal. SIGURG is ignored by default, whereas SIGIO would kill the process.
   private static final int SIGURG = 23;
 
   private static final Linker LINKER = Linker.nativeLinker();
@@ -32,8 +31,8 @@ final class OpenWriterDetector {
 
   private OpenWriterDetector() {}
 
-  /// False too where nobody can tell: on most network mounts, and of files of others unless this
-  /// process may do everything.
+  /// Also returns false if leases are unavailable: on most network mounts, and for other users'
+  /// files unless this process is privileged.
   static boolean isOpenForWriting(Path path) {
     if (!System.getProperty("os.name").equals("Linux")) {
       return false;
@@ -49,11 +48,11 @@ final class OpenWriterDetector {
             && (int) Calls.FCNTL.invokeExact(state, file, F_SETLEASE, F_RDLCK) < 0
             && errno(state) == EAGAIN;
       } finally {
-        // Gives the lease back, too.
+        // Closing also releases the lease.
         int _ = (int) Calls.CLOSE.invokeExact(state, file);
       }
     } catch (Throwable e) {
-      throw new IllegalStateException("files cannot be leased", e);
+      throw new IllegalStateException("Failed to request a file lease", e);
     }
   }
 
@@ -62,7 +61,7 @@ final class OpenWriterDetector {
     return state.get(JAVA_INT, layout.byteOffset(PathElement.groupElement("errno")));
   }
 
-  /// Found when they are first needed.
+  /// Lazily initialized downcall handles.
   private static final class Calls {
     static final MethodHandle OPEN =
         find("open", FunctionDescriptor.of(JAVA_INT, ADDRESS, JAVA_INT));
@@ -73,7 +72,7 @@ final class OpenWriterDetector {
             Linker.Option.firstVariadicArg(2));
     static final MethodHandle CLOSE = find("close", FunctionDescriptor.of(JAVA_INT, JAVA_INT));
 
-    // The signatures are those of POSIX, on which the whole safety of the calls rests.
+    // The native calls are safe only because the descriptors match the POSIX signatures.
     @SuppressWarnings("restricted")
     private static MethodHandle find(
         String name, FunctionDescriptor signature, Linker.Option... more) {

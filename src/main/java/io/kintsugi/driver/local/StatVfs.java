@@ -13,8 +13,8 @@ import java.nio.file.Path;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
-/// What the JDK does not tell of a file system: free inodes, its own number, and, where there is no
-/// mount table, the size of its blocks.
+/// Calls `statvfs` for values that the JDK does not expose: free inodes, the file system id and,
+/// without a mount table, the block size.
 final class StatVfs {
   static final long UNKNOWN = -1;
 
@@ -28,18 +28,18 @@ final class StatVfs {
 
   private final @Nullable MethodHandle statvfs = find();
 
-  /// Free inodes of the file system of a path; [#UNKNOWN] if it has no such bound or does not tell.
+  /// Returns [#UNKNOWN] if inodes are unlimited or not reported.
   long freeInodes(Path path) {
     return ask(
         path, told -> told.get(JAVA_LONG, FILES_AT) > 0 ? told.get(JAVA_LONG, FAVAIL_AT) : UNKNOWN);
   }
 
-  /// [#UNKNOWN] if it does not tell.
+  /// Returns [#UNKNOWN] if not reported.
   long blockBytes(Path path) {
     return ask(path, told -> told.get(JAVA_LONG, FRSIZE_AT));
   }
 
-  /// The number that a file system says it has; 0 or [#UNKNOWN] if it says none.
+  /// Returns `f_fsid`; 0 or [#UNKNOWN] if not reported.
   long fileSystem(Path path) {
     return ask(path, told -> told.get(JAVA_LONG, FSID_AT));
   }
@@ -53,11 +53,11 @@ final class StatVfs {
       var name = arena.allocateFrom(path.toString());
       return (int) statvfs.invokeExact(name, response) == 0 ? read.applyAsLong(response) : UNKNOWN;
     } catch (Throwable e) {
-      throw new IllegalStateException("statvfs cannot be called", e);
+      throw new IllegalStateException("Failed to call statvfs", e);
     }
   }
 
-  // The signature below is that of POSIX, on which the whole safety of the call rests.
+  // The native call is safe only because the descriptor matches the POSIX signature.
   @SuppressWarnings("restricted")
   private static @Nullable MethodHandle find() {
     boolean known = System.getProperty("os.name").equals("Linux") && ADDRESS.byteSize() == 8;

@@ -1,4 +1,5 @@
-/// Describe this package.
+/// Drivers for local and mounted file systems, with Linux support for direct I/O and file system
+/// identification.
 @NullMarked
 package io.kintsugi.driver.local;
 

@@ -25,25 +25,24 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// What lies below the prefix of one bucket, spoken to in whole questions by threads that may wait.
+/// Blocking S3 operations on one bucket prefix. Maps names to keys, waits for [S3HttpClient] and
+/// converts failures to [DriverException].
 final class S3BucketOperations {
-  /// Lies in the root, where it tells one root from another, and in every folder that was made, so
-  /// that it stays when it is empty. No listing tells of it.
+  /// A hidden object that keeps an empty directory in existence. In the root it also holds the
+  /// root's identity.
   static final String MARK = ".kintsugi";
 
   static final int NOT_IMPLEMENTED = 501;
   private static final int KEY_BYTES_MAX = 1024;
 
-  /// What the slowest server copies or joins in a second.
+  /// The lowest throughput assumed for server-side copies and multipart completion.
   private static final long SERVER_BYTES_PER_SECOND = 10_000_000;
 
-  /// How much longer than the client itself anyone waits for it.
+  /// Added to blocking waits so that the HTTP client's own timeout fires first.
   private static final Duration MARGIN = Duration.ofSeconds(1);
 
-  /// Until another body has been sent, where too many are being.
   private static final long ROOM_MILLIS = 2_000;
 
-  /// Uploads that are remembered until they can be given up.
   private static final int LEFT_MAX = 10_000;
 
   private static final Logger LOG = LoggerFactory.getLogger(S3BucketOperations.class);
@@ -56,19 +55,19 @@ final class S3BucketOperations {
   private final S3HttpClient client;
   private final S3ErrorMapper faults;
 
-  /// Connections that stay with one body for as long as somebody else takes to bring it, or to take
-  /// it, are bounded: the others stay for short questions.
+  /// Streaming transfers hold a connection for as long as their caller takes. They are limited so
+  /// that connections remain for short requests.
   private final Semaphore uploads;
 
   private final Semaphore downloads;
 
-  /// As long as the server has not said otherwise.
+  /// Assumed until the server rejects a range copy.
   private volatile boolean copies = true;
 
-  /// Names of uploads that could not be given up, by their ids.
+  /// Multipart uploads whose abort failed: upload id to file name.
   private final Map<String, String> left = new ConcurrentHashMap<>();
 
-  /// When somebody was told last that something is not there.
+  /// When a NotFound error was last returned.
   private volatile long missedNanos = System.nanoTime();
 
   S3BucketOperations(S3DriverSettings settings, S3HttpClient client) {
@@ -91,12 +90,10 @@ final class S3BucketOperations {
     return downloads;
   }
 
-  /// Whether nobody was told since then that something is not there.
   boolean missedNothingSince(long nanos) {
     return missedNanos - nanos <= 0;
   }
 
-  /// Whether the server copies ranges of objects by itself, as far as is known.
   boolean copies() {
     return copies;
   }
@@ -105,17 +102,17 @@ final class S3BucketOperations {
     copies = false;
   }
 
-  /// The key of a file's name; that of the root is the prefix without its slash, and unused.
+  /// Validates a file name and returns its object key.
   String key(String name) throws DriverException {
     PathValidator.require(name);
     var key = settings.prefix() + name;
     if (key.getBytes(UTF_8).length > KEY_BYTES_MAX) {
-      throw new DriverException(new DriverError.Unsayable(name, "it is too long for a bucket"));
+      throw new DriverException(new DriverError.Unsayable(name, "too long for an S3 key"));
     }
     return key;
   }
 
-  /// What the keys of all that lies in a folder begin with.
+  /// Returns the key prefix of a directory's contents.
   String directoryKey(String directory) throws DriverException {
     return directory.isEmpty() ? settings.prefix() : key(directory) + "/";
   }
@@ -130,7 +127,7 @@ final class S3BucketOperations {
     }
   }
 
-  /// Whatever the server answers.
+  /// Sends a request and returns the response, whatever its status.
   S3ClientResponse send(String name, S3ClientRequest request) throws DriverException {
     return send(name, request, S3HttpClient.RESPONSE_BYTES_MAX, settings.timeout());
   }
@@ -144,7 +141,7 @@ final class S3BucketOperations {
     }
   }
 
-  /// An answer of so many bytes at most.
+  /// Sends a request whose response body has at most `bytes` bytes.
   S3ClientResponse range(String name, S3ClientRequest request, int bytes) throws DriverException {
     try {
       return BlockingFutures.on(client.range(request, bytes), settings.timeout().plus(MARGIN));
@@ -153,12 +150,11 @@ final class S3BucketOperations {
     }
   }
 
-  /// The answer of a server that did what it was asked.
   S3ClientResponse ask(String name, S3ClientRequest request) throws DriverException {
     return done(name, send(name, request));
   }
 
-  /// As [#send], for what takes the server the longer the more bytes there are.
+  /// Like [#send], with the timeout extended for the amount of data the server must process.
   S3ClientResponse answer(String name, S3ClientRequest request, long sizeBytes)
       throws DriverException {
     var timeout = settings.timeout().plusSeconds(sizeBytes / SERVER_BYTES_PER_SECOND);
@@ -172,8 +168,8 @@ final class S3BucketOperations {
     return response;
   }
 
-  /// The answer of a server that stored what it was sent. Every such server tells a tag; who does
-  /// not is somebody on the way, such as a firewall that refuses with a page and a 200.
+  /// Requires a successful response with an ETag. One without it comes from an intermediary, such
+  /// as a firewall that serves a block page with status 200.
   S3ClientResponse stored(String name, S3ClientResponse response) throws DriverException {
     if (done(name, response).etag().isEmpty()) {
       throw stranger(name);
@@ -181,7 +177,7 @@ final class S3BucketOperations {
     return response;
   }
 
-  /// The tag of an object that was made of parts, as the answer to that has it.
+  /// Returns the ETag from a CompleteMultipartUpload response.
   String joined(String name, S3ClientResponse response) throws DriverException {
     try {
       return S3ResponseParser.text(done(name, response).body(), "ETag");
@@ -193,7 +189,7 @@ final class S3BucketOperations {
   private static DriverException stranger(String name) {
     return new DriverException(
         new DriverError.Io(
-            name, "somebody answers in place of the server: is there a proxy between?"));
+            name, "the response did not come from an S3 server; check for a proxy or firewall"));
   }
 
   DriverException refusal(String name, S3ClientResponse response) {
@@ -213,10 +209,9 @@ final class S3BucketOperations {
         : faults.silence(name, cause);
   }
 
-  /// What an object is, without its bytes.
   S3ClientResponse head(String name) throws DriverException {
     var response = send(name, S3ClientRequest.of(HttpMethod.HEAD, key(name)));
-    // Not every server knows the tag of what came there by another way, but all know its time.
+    // Some servers have no ETag for files added outside S3, but all report Last-Modified.
     if (response.isDone()
         && response.etag().isEmpty()
         && response.header("last-modified").isEmpty()) {
@@ -234,7 +229,7 @@ final class S3BucketOperations {
     return true;
   }
 
-  /// Whether any key stands in a folder, be it only its mark.
+  /// Returns whether the directory contains any key, including its marker.
   boolean hasKeys(String directory) throws DriverException {
     var found = list(directory, Map.of("prefix", directoryKey(directory), "max-keys", "1"));
     return !found.items().isEmpty() || !found.prefixes().isEmpty();
@@ -267,8 +262,8 @@ final class S3BucketOperations {
     }
   }
 
-  /// Gives up an upload in parts. Never fails: what stays at the server is seen by nobody, but paid
-  /// for, so it is tried again by [#abortLeft].
+  /// Aborts a multipart upload without throwing. Leftover parts are invisible but billed, so
+  /// failures are queued for [#retryPendingAborts].
   void abort(String name, String uploadId) {
     try {
       var response =
@@ -278,21 +273,21 @@ final class S3BucketOperations {
       }
       left.remove(uploadId);
     } catch (DriverException e) {
-      LOG.debug("an upload stays at the server: {}", e.fault().text());
+      LOG.debug("Failed to abort multipart upload error={}", e.fault().text());
       if (left.size() < LEFT_MAX) {
         left.put(uploadId, name);
       }
     }
   }
 
-  /// How many are left no more.
+  /// Returns the number of uploads that were aborted successfully.
   int abortLeft() {
     var all = Map.copyOf(left);
     all.forEach((uploadId, name) -> abort(name, uploadId));
     return (int) all.keySet().stream().filter(uploadId -> !left.containsKey(uploadId)).count();
   }
 
-  /// Begins to send a body piece by piece.
+  /// Starts a streaming upload. Fails with [DriverError.Throttled] if too many are in progress.
   S3RequestBody upload(String name, S3ClientRequest request) throws DriverException {
     boolean free = false;
     try {
@@ -311,8 +306,8 @@ final class S3BucketOperations {
     }
   }
 
-  /// Whether the server has other bytes than were sent, as far as it tells: only where its tag is
-  /// that of the bytes, and not of what they were encrypted to.
+  /// Returns whether the ETag shows that the server stored different bytes. ETags that are not a
+  /// plaintext MD5, as with SSE-KMS or SSE-C, are not compared.
   static boolean differs(S3ClientResponse response, byte[] md5) {
     var tag = response.etag().replace("\"", "");
     boolean encrypted =

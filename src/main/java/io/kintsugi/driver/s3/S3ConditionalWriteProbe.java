@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Whether a server refuses to write a name twice where it is asked to: some only say so, so it is
-/// tried once.
+/// Determines once whether the server enforces `If-None-Match: *`, by writing a temporary key
+/// twice. Some servers accept the header but ignore it.
 final class S3ConditionalWriteProbe {
   private static final Logger LOG = LoggerFactory.getLogger(S3ConditionalWriteProbe.class);
 
@@ -46,14 +46,14 @@ final class S3ConditionalWriteProbe {
       place.send(name, S3ClientRequest.of(HttpMethod.DELETE, place.key(name)));
     }
     if (!found) {
-      LOG.warn("bucket={} {}", place.settings().bucket(), LIMIT);
+      LOG.warn("S3 server limitation bucket={} detail={}", place.settings().bucket(), LIMIT);
     }
     refuses = found;
     return found;
   }
 
   private static final String LIMIT =
-      "the server does not refuse to write a name twice: each new name is asked for first";
+      "the server does not support conditional writes, so each new key is checked for existence first";
 
   private boolean accepts(String name) throws DriverException {
     var response = put(name);

@@ -12,35 +12,33 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
-/// Root and folders, where only keys are. What was seen of them is remembered, so that not every
-/// writing asks for its folder first.
+/// Emulates a root and directories on S3 with marker objects. Their existence is cached so that
+/// most writes need no extra request.
 final class S3DirectoryEmulator {
-  /// For so long a root that vanished may still be taken for one that is there.
+  /// A deleted root may go unnoticed for this long.
   private static final Duration REMEMBERED = Duration.ofSeconds(2);
 
   private static final int KNOWN_MAX = 20_000;
 
   private final S3BucketOperations place;
 
-  /// Folders of the root that was seen last. One that another node takes away was empty, and is
-  /// there again with the first key below it.
+  /// Directories known to exist under the cached root. Stale entries are harmless: a removed
+  /// directory was empty and reappears with its first key.
   private final Set<String> known = ConcurrentHashMap.newKeySet();
 
-  /// Folders whose marks were made here, of which some are forgotten.
+  /// Directories whose marker this driver created. Cleared when full.
   private final Set<String> made = ConcurrentHashMap.newKeySet();
 
   private volatile @Nullable Seen seen;
 
-  /// @param atNanos before it was asked for
-  /// @param toldNanos after it
   private record Seen(String identity, long atNanos, long toldNanos) {}
 
   S3DirectoryEmulator(S3BucketOperations place) {
     this.place = place;
   }
 
-  /// Of the root; fails if it is not there. What is missing may be so because the root is, so it is
-  /// looked for anew after that.
+  /// Returns the root's identity, or fails with [DriverError.NotFound]. The cache is bypassed after
+  /// any NotFound error, since a missing root could be its cause.
   String identity() throws DriverException {
     place.requireOpen("");
     var last = seen;
@@ -56,8 +54,7 @@ final class S3DirectoryEmulator {
     return found;
   }
 
-  /// Asks whether the bucket is there and ours to use, then for the root's mark; null if there is
-  /// no root.
+  /// Checks bucket access and reads the root's identity. Returns null if there is no root.
   @Nullable String lookAtRoot() throws DriverException {
     var at = System.nanoTime();
     requireBucket();
@@ -75,10 +72,10 @@ final class S3DirectoryEmulator {
     var bucket = "bucket " + place.settings().bucket();
     switch (response.status()) {
       case 404 ->
-          throw new DriverException(new DriverError.Misconfigured("", "there is no " + bucket));
+          throw new DriverException(new DriverError.Misconfigured("", bucket + " does not exist"));
       case 400, 401, 403 ->
           throw new DriverException(
-              new DriverError.Misconfigured("", "the server lets us not use " + bucket));
+              new DriverError.Misconfigured("", "access to " + bucket + " was denied; check the credentials and region"));
       default -> place.done("", response);
     }
   }
@@ -88,7 +85,7 @@ final class S3DirectoryEmulator {
     if (!response.isMissing()) {
       return place.done("", response).body().toString(UTF_8);
     }
-    // Others' keys may stand there, below which a root was never made.
+    // A prefix populated by other applications is a valid root without a marker.
     var settings = place.settings();
     return place.hasKeys("") ? settings.bucket() + "/" + settings.prefix() : null;
   }
@@ -98,9 +95,7 @@ final class S3DirectoryEmulator {
     known.clear();
   }
 
-  /// Fails if a folder is not there.
-  ///
-  /// @param name that is worked on
+  /// Fails with [DriverError.NotFound] for `name` if the directory does not exist.
   void require(String directory, String name) throws DriverException {
     identity();
     if (!directory.isEmpty() && !isThere(directory)) {
@@ -126,7 +121,7 @@ final class S3DirectoryEmulator {
     known.add(directory);
   }
 
-  /// Makes a folder in one that is there.
+  /// Creates a directory whose parent exists. Idempotent.
   void make(String directory) throws DriverException {
     place.key(directory);
     require(PathValidator.directory(directory), directory);
@@ -145,20 +140,20 @@ final class S3DirectoryEmulator {
     made.add(directory);
   }
 
-  /// Whether the mark of a folder was made here, and is to go with it.
+  /// Drops a directory from the caches and returns whether this driver created its marker.
   boolean unmake(String directory) {
     known.remove(directory);
     return made.remove(directory);
   }
 
-  /// Makes the folder of a file, if only that is missing.
+  /// Creates a file's parent directory if necessary, but no further ancestors.
   void makeFor(String name) throws DriverException {
     var directory = PathValidator.directory(name);
     if (directory.isEmpty()) {
       identity();
     } else if (known.contains(directory)) {
       identity();
-      // What was known of another root is forgotten by now.
+      // identity() clears the cache if the root has changed.
       if (!known.contains(directory)) {
         make(directory);
       }

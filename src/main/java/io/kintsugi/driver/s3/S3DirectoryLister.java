@@ -18,11 +18,12 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// One page of what stands right in a folder.
+/// Builds one page of a directory listing from ListObjectsV2 responses, compensating for servers
+/// that repeat or misorder entries.
 final class S3DirectoryLister {
   private static final int KEYS_MAX = 1000;
 
-  /// Of ours, which nobody is told of.
+  /// Extra keys requested to make up for markers and temporary files, which are filtered out.
   private static final int HIDDEN = 2;
 
   private final S3BucketOperations place;
@@ -32,16 +33,16 @@ final class S3DirectoryLister {
   private final int limit;
   private final List<Entry> entries = new ArrayList<>();
 
-  /// By the answer before: a folder may be told again where a listing goes on.
+  /// Used to drop a common prefix that the next response repeats.
   private final Set<String> toldLast = new HashSet<>();
 
-  /// Whether anything was there, told or not.
+  /// Includes hidden keys.
   private boolean any;
 
   S3DirectoryLister(S3BucketOperations place, String directory, String after, int limit)
       throws DriverException {
     if (limit < 1) {
-      throw new IllegalArgumentException("a page has room for one entry at least: " + limit);
+      throw new IllegalArgumentException("Page limit must be positive: " + limit);
     }
     this.place = place;
     this.directory = directory;
@@ -75,12 +76,12 @@ final class S3DirectoryLister {
     }
   }
 
-  /// Whether every server puts this name before the same others: some compare as Java does.
+  /// Returns whether the name sorts the same in UTF-8 and UTF-16. Some servers use the latter.
   private static boolean isPlain(String name) {
     return name.chars().allMatch(c -> c < Character.MIN_SURROGATE);
   }
 
-  /// The page out of all there is, in whatever order it comes.
+  /// Lists the entire directory and sorts locally.
   private Page pageOfAll() throws DriverException {
     var chosen = new ListingPageBuilder<Entry>(after, limit, entry -> entry.kind() == Kind.FOLDER);
     toldLast.clear();
@@ -110,8 +111,7 @@ final class S3DirectoryLister {
     return place.list(directory, params);
   }
 
-  /// A server may tell a folder again that the page is to begin after, or tell keys and folders one
-  /// after the other.
+  /// Merges objects and common prefixes into sorted order and drops repeated entries.
   private void add(S3ResponseParser.Listing found) {
     any |= !found.items().isEmpty() || !found.prefixes().isEmpty();
     var page = new ArrayList<Entry>();
@@ -128,7 +128,7 @@ final class S3DirectoryLister {
   private void add(List<Entry> page, Item item) {
     var name = within(item.key());
     boolean hidden = name.equals(S3BucketOperations.MARK) || TempFileNames.is(name);
-    // A key that ends in a slash is what others mark folders with.
+    // Other tools use keys that end in a slash as directory markers.
     if (!hidden && !name.isEmpty() && !name.contains("/")) {
       var tag = item.etag().isEmpty() ? null : item.etag();
       offer(page, new Entry(name, Kind.FILE, item.sizeBytes(), item.modified(), tag));

@@ -23,15 +23,15 @@ import java.util.UUID;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/// What lies below a prefix of a bucket on a server that speaks S3. Every thread that calls it
-/// waits for that server; event loops do the work.
+/// A [StorageDriver] for a prefix of an S3-compatible bucket. Callers block while an event loop
+/// performs the HTTP requests.
 ///
-/// A file is an object. A folder is there as long as any key stands in it; one that was made keeps
-/// a mark, and that of the root tells one root from another.
+/// Each file is one object. A directory exists while it contains a key; explicitly created
+/// directories and the root hold a marker object (see [S3DirectoryEmulator]).
 public final class S3Driver implements StorageDriver {
   private static final int KEYS_MAX = 1000;
 
-  /// What an empty object answers to whoever asks for its first byte.
+  /// The status returned for a range request on an empty object.
   private static final int NO_SUCH_RANGE = 416;
 
   private final S3BucketOperations place;
@@ -52,7 +52,7 @@ public final class S3Driver implements StorageDriver {
     moving = new S3ObjectMover(place);
   }
 
-  /// What this server does not do as others do, as far as was seen yet; for a person.
+  /// Describes the server's deviations from S3 that have been detected so far.
   public List<String> limits() {
     return probe.limits();
   }
@@ -69,7 +69,7 @@ public final class S3Driver implements StorageDriver {
       var request = S3ClientRequest.of(HttpMethod.PUT, place.markKey(""));
       var id = UUID.randomUUID().toString().getBytes(UTF_8);
       var response = place.send("", request.header("if-none-match", "*").body(id));
-      // Another made it in the same moment: it is there.
+      // 412 means that another client created the root concurrently.
       if (response.status() != 412) {
         place.done("", response.status() == 501 ? place.send("", request.body(id)) : response);
       }
@@ -122,7 +122,7 @@ public final class S3Driver implements StorageDriver {
     directories.make(directory);
   }
 
-  /// One that somebody else made stays: it may be meant.
+  /// Deletes the marker only if this driver created it; another client may still want it.
   @Override
   public void removeDirectory(String directory) throws DriverException {
     requireWritable(directory);
@@ -165,7 +165,7 @@ public final class S3Driver implements StorageDriver {
   public Copying copying() throws DriverException {
     return place.copies()
         ? S3ObjectAssembler.COPYING
-        : new Copying.Never("the server copies no ranges of objects");
+        : new Copying.Never("the server does not support UploadPartCopy");
   }
 
   @Override
@@ -178,7 +178,7 @@ public final class S3Driver implements StorageDriver {
             this, name, new S3MultipartUpload(place, name, base, sizeBytes), usage::landed);
   }
 
-  /// Nothing is told by its time.
+  /// Changes are detected by ETag rather than by time.
   @Override
   public Duration timeGrain() {
     return Duration.ZERO;
@@ -196,7 +196,7 @@ public final class S3Driver implements StorageDriver {
 
   @Override
   public Appending createAppending(String name) throws DriverException {
-    throw new DriverException(new DriverError.Io(name, "an object cannot grow"));
+    throw new DriverException(new DriverError.Io(name, "S3 objects cannot be appended to"));
   }
 
   @Override
@@ -204,12 +204,12 @@ public final class S3Driver implements StorageDriver {
     var response = place.done(name, place.head(name));
     long size = response.contentLength();
     if (size < 0) {
-      throw new DriverException(new DriverError.Io(name, "the server does not tell its size"));
+      throw new DriverException(new DriverError.Io(name, "the response has no Content-Length"));
     }
     return new S3ObjectReader(place, name, place.key(name), size, response.etag());
   }
 
-  /// The memory of this machine has nothing of it anyhow.
+  /// S3 reads never use the local page cache.
   @Override
   public Reading openUncached(String name) throws DriverException {
     return openRead(name);
@@ -225,8 +225,7 @@ public final class S3Driver implements StorageDriver {
     place.done(name, place.head(name));
   }
 
-  /// An object that was answered for is kept, with its name: only whether the folder is there is to
-  /// be told.
+  /// Acknowledged objects are already durable, so this only checks that the directory exists.
   @Override
   public void flushDirectory(String directory) throws DriverException {
     directories.require(directory, directory);
@@ -234,7 +233,7 @@ public final class S3Driver implements StorageDriver {
 
   @Override
   public byte[] readSmall(String name, int maxBytes) throws DriverException {
-    // One question, so that what is replaced meanwhile comes whole.
+    // A single request, so that a concurrent replacement cannot produce mixed content.
     var request =
         S3ClientRequest.of(HttpMethod.GET, place.key(name))
             .header("range", "bytes=0-" + (Math.max(1, maxBytes) - 1));

@@ -6,9 +6,7 @@ import io.kintsugi.driver.StorageDriver;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
-/// An object all of which is sent.
-///
-/// @param writing to be published
+/// Adapts an [S3ObjectWriter] for assembly without a base object, where all content is uploaded.
 record S3FullUploadAssembler(S3Driver driver, String name, S3ObjectWriter writing)
     implements StorageDriver.Assembling {
   @Override
@@ -18,7 +16,7 @@ record S3FullUploadAssembler(S3Driver driver, String name, S3ObjectWriter writin
 
   @Override
   public void copy(long position, long lengthBytes) throws DriverException {
-    throw new DriverException(new DriverError.Io(name, "there is nothing to copy from"));
+    throw new DriverException(new DriverError.Io(name, "no base file to copy from"));
   }
 
   @Override
@@ -41,7 +39,6 @@ record S3FullUploadAssembler(S3Driver driver, String name, S3ObjectWriter writin
     return entry(driver, name, writing.tag());
   }
 
-  /// What bears the name, if it is the object of this tag.
   static StorageDriver.@Nullable Entry entry(S3Driver driver, String name, String tag)
       throws DriverException {
     var told = tag.isEmpty() ? null : driver.stat(name);

@@ -10,17 +10,17 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// The parts of one object that is not there yet: sent, or copied by the server out of another
-/// object, and only out of the one that bore that name when this was made.
+/// A multipart upload whose parts are uploaded or copied server-side from a base object. Copies are
+/// conditional on the ETag that the base had when this instance was created.
 final class S3MultipartUpload {
-  /// So many at most are sent, and so many copied for their length alone; what is left of the ten
-  /// thousand that an object may have is for pieces.
+  /// The S3 limit of 10,000 parts is divided among full uploaded parts, full copied parts and one
+  /// extra part per delta piece.
   private static final int SENT_MAX = 7_000;
 
   private static final int COPIED_MAX = 1_000;
   static final int PIECES_MAX = 1_900;
 
-  /// More is copied in several parts, none of which takes the server long.
+  /// Longer ranges are split so that no single request takes long.
   private static final long COPY_BYTES = 512L << 20;
 
   private final S3BucketOperations place;
@@ -43,7 +43,7 @@ final class S3MultipartUpload {
         "/" + place.settings().bucket() + "/" + S3RequestSigner.encode(place.key(base), true);
   }
 
-  /// How much is sent as one part.
+  /// Returns the size of an uploaded part.
   int partBytes() {
     long least = Math.ceilDiv(Math.max(0, sizeBytes), SENT_MAX);
     return Math.toIntExact(Math.max(least, place.settings().partBytes()));
@@ -65,7 +65,7 @@ final class S3MultipartUpload {
     var response = place.stored(name, place.send(name, next().body(bytes)));
     if (S3BucketOperations.differs(response, S3ClientRequest.digest("MD5", bytes))) {
       throw new DriverException(
-          new DriverError.Io(name, "the server holds other bytes than were sent"));
+          new DriverError.Io(name, "the ETag does not match the uploaded data"));
     }
     tags.add(response.etag());
   }
@@ -87,7 +87,7 @@ final class S3MultipartUpload {
       var response = place.answer(name, part, length);
       if (response.status() == 412) {
         throw new DriverException(
-            new DriverError.Io(name, "it was replaced while it was being copied"));
+            new DriverError.Io(name, "the source object was replaced during the copy"));
       }
       if (response.status() == S3BucketOperations.NOT_IMPLEMENTED) {
         place.copiesNothing();
@@ -96,7 +96,7 @@ final class S3MultipartUpload {
     }
   }
 
-  /// Makes the object of its parts; answers its tag.
+  /// Completes the upload and returns the object's ETag.
   String complete() throws DriverException {
     if (tags.isEmpty()) {
       send(new byte[0]);
@@ -111,7 +111,7 @@ final class S3MultipartUpload {
     return tag;
   }
 
-  /// As some write it with quotes, and some without; a proxy that could pack it calls it weak.
+  /// Compares ETags, ignoring quotes and the weak prefix that compressing proxies add.
   static boolean isSame(String tag, @Nullable String other) {
     return !tag.isEmpty() && other != null && bare(tag).equals(bare(other));
   }
@@ -120,7 +120,7 @@ final class S3MultipartUpload {
     return tag.replaceFirst("^W/", "").replace("\"", "").replace("&quot;", "");
   }
 
-  /// Never fails: what stays at the server then is seen by nobody.
+  /// Aborts the upload on a best-effort basis.
   void abort() {
     var id = uploadId;
     uploadId = null;

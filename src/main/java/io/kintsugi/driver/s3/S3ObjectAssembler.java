@@ -9,7 +9,8 @@ import java.util.Arrays;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
-/// An object that the server puts together of ranges of another and of what is sent between them.
+/// Assembles an object on the server from uploaded data and ranges of a base object, using a
+/// multipart upload.
 final class S3ObjectAssembler implements StorageDriver.Assembling {
   static final StorageDriver.Copying COPYING =
       new StorageDriver.Copying.Within(
@@ -20,8 +21,8 @@ final class S3ObjectAssembler implements StorageDriver.Assembling {
   private final S3MultipartUpload parts;
   private final LongConsumer landed;
 
-  /// What is not sent yet. A part goes out of it only while enough for another stays: what comes
-  /// before a copied range may not be short.
+  /// Unsent data. One minimum-size part is held back so that the part before a copied range is
+  /// never too small.
   private final ByteBuffer kept;
 
   private long writtenBytes;
@@ -72,11 +73,11 @@ final class S3ObjectAssembler implements StorageDriver.Assembling {
 
   private void requireOpen() throws DriverException {
     if (over) {
-      throw new DriverException(new DriverError.Io(name, "it takes no more bytes"));
+      throw new DriverException(new DriverError.Io(name, "the upload is already finished"));
     }
   }
 
-  /// What has no name yet cannot be kept.
+  /// S3 cannot make an unpublished object durable.
   @Override
   public void flush() {}
 

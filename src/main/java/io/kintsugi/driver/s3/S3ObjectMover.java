@@ -9,10 +9,10 @@ import io.kintsugi.driver.s3.client.S3ResponseParser;
 import io.vertx.core.http.HttpMethod;
 import java.util.ArrayList;
 
-/// Gives an object another name: a copy that the server makes, and only when that is whole the
-/// removal of the old one. If the process dies in between, both are there.
+/// Renames an object by copying it server-side, checking the copy's length and deleting the source.
+/// A crash in between leaves both objects.
 final class S3ObjectMover {
-  /// More is copied in parts, none of which takes the server long.
+  /// Larger objects are copied in parts so that no single request takes long.
   private static final long PART_BYTES = 512L << 20;
 
   private final S3BucketOperations place;
@@ -30,7 +30,7 @@ final class S3ObjectMover {
     }
     var copied = place.done(to, place.head(to));
     if (copied.contentLength() != size) {
-      throw new DriverException(new DriverError.Io(to, "the server's copy has another length"));
+      throw new DriverException(new DriverError.Io(to, "the copy's length differs from the source's"));
     }
     var removed = place.send(from, S3ClientRequest.of(HttpMethod.DELETE, place.key(from)));
     if (!removed.isMissing()) {

@@ -12,14 +12,14 @@ import java.nio.ByteBuffer;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/// An object open for reading. A single range is one question; who reads on and on gets a stream
-/// that runs a little ahead, the further the longer he does.
+/// Reads an S3 object. A random read is one range request; sequential reads are served from a
+/// prefetch stream whose window grows.
 ///
-/// Only the object that was opened is read: if another took its name, reading fails.
+/// All requests are pinned to the ETag seen at open, so reads fail if the object is replaced.
 final class S3ObjectReader implements StorageDriver.Reading {
   private static final int AHEAD_BYTES_MIN = 1 << 20;
 
-  /// What one reader holds of it in memory at most.
+  /// Bounds the memory used per reader.
   private static final int AHEAD_BYTES_MAX = 4 << 20;
 
   private final S3BucketOperations place;
@@ -28,16 +28,16 @@ final class S3ObjectReader implements StorageDriver.Reading {
   private final long sizeBytes;
   private final String etag;
 
-  /// Guarded by `this`, as is the rest below.
+  /// This and the following fields are guarded by `this`.
   private @Nullable Ahead ahead;
 
   private long lastEnd = -1;
   private int aheadBytes = AHEAD_BYTES_MIN;
   private boolean closed;
 
-  /// A stream, and where it is.
+  /// An open download and its read position.
   ///
-  /// @param kept since an earlier reading
+  /// @param reused true if it was started by an earlier read
   private record Ahead(S3ResponseBody download, long position, long end, boolean kept) {}
 
   S3ObjectReader(S3BucketOperations place, String name, String key, long sizeBytes, String etag) {
@@ -68,7 +68,7 @@ final class S3ObjectReader implements StorageDriver.Reading {
     return length;
   }
 
-  /// Reads from the stream, if one is at this place or is worth being begun; false if not.
+  /// Reads from an existing or new prefetch stream. Returns false if a range request is needed.
   private boolean continued(ByteBuffer target, long position) throws DriverException {
     var stream = take(position, target.remaining());
     if (stream == null) {
@@ -78,7 +78,7 @@ final class S3ObjectReader implements StorageDriver.Reading {
       var filled = target.slice();
       stream.download().read(filled);
       if (filled.hasRemaining()) {
-        throw new DriverException(new DriverError.Io(name, "the server cut its answer short"));
+        throw new DriverException(new DriverError.Io(name, "the response body is truncated"));
       }
       keep(new Ahead(stream.download(), position + filled.position(), stream.end(), true));
       return true;
@@ -86,14 +86,14 @@ final class S3ObjectReader implements StorageDriver.Reading {
       release(stream);
       boolean cut = !(e instanceof TimeoutException || e instanceof InterruptedException);
       if (cut && stream.kept()) {
-        // Nobody may have read for so long that the server gave it up; a question of its own tells.
+        // The server may have closed an idle stream. Retry with a range request.
         return false;
       }
       throw place.silence(name, e);
     }
   }
 
-  /// Nobody else has it until it is kept again.
+  /// Returns a stream that the caller owns exclusively until it calls [#retain].
   private @Nullable Ahead take(long position, int length) throws DriverException {
     Ahead stale;
     synchronized (this) {
@@ -137,7 +137,7 @@ final class S3ObjectReader implements StorageDriver.Reading {
         }
         if (opened.response().contentLength() > end - position) {
           throw new DriverException(
-              new DriverError.Io(name, "the server answers with more bytes than asked"));
+              new DriverError.Io(name, "the server returned more bytes than requested"));
         }
         return new Ahead(download, position, end, false);
       } catch (Exception e) {
@@ -177,7 +177,7 @@ final class S3ObjectReader implements StorageDriver.Reading {
     var response = place.range(name, range(position, position + length), length);
     check(response, position);
     if (response.body().length() != length) {
-      throw new DriverException(new DriverError.Io(name, "the server cut its answer short"));
+      throw new DriverException(new DriverError.Io(name, "the response body is truncated"));
     }
     return response.body().getBytes();
   }
@@ -193,14 +193,14 @@ final class S3ObjectReader implements StorageDriver.Reading {
     boolean whole = response.status() == 200 && position == 0;
     if (response.status() == 206 || whole) {
       if (!etag.isEmpty() && !S3MultipartUpload.isSame(etag, response.etag())) {
-        throw new DriverException(new DriverError.Io(name, "what came is not of this object"));
+        throw new DriverException(new DriverError.Io(name, "the response's ETag does not match the opened object"));
       }
       return;
     }
     throw switch (response.status()) {
       case 200 ->
           new DriverException(
-              new DriverError.Io(name, "the server answers with other bytes than asked"));
+              new DriverError.Io(name, "the server ignored the Range header"));
       case 412, 416 ->
           new DriverException(new DriverError.Io(name, "it was replaced while it was being read"));
       default -> place.refusal(name, response);

@@ -18,12 +18,10 @@ import java.util.List;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
-/// An object being written. It takes its name when it is flushed, or published if it replaces
-/// another, in one step; until then nobody sees anything of it, and closing it leaves nothing
-/// behind.
+/// Uploads an object, which appears atomically on flush or, when replacing, on publish. Closing
+/// earlier aborts the upload.
 ///
-/// What is short, or of unknown length, is kept until there is a part of it; a body of known length
-/// is sent as it comes.
+/// Large bodies of known length are streamed. Others are buffered one part at a time.
 final class S3ObjectWriter implements StorageDriver.Publishing {
   private static final int SMALL_BYTES = 1 << 20;
   private static final int PARTS_MAX = 10_000;
@@ -49,16 +47,16 @@ final class S3ObjectWriter implements StorageDriver.Publishing {
   private boolean flushed;
   private boolean over;
 
-  /// How an object takes its name.
+  /// How the object is committed.
   enum Manner {
-    /// The server sees to it that nothing bears it.
+    /// The server rejects the write if the key exists.
     IF_NEW,
     PLAIN,
-    /// Only once it is published.
+    /// Committed by publish rather than by flush.
     PUBLISHED
   }
 
-  /// @param landed is told the bytes of the object when it is there
+  /// @param onStored receives the object's size in bytes once it is committed
   S3ObjectWriter(
       S3BucketOperations place, String name, long sizeBytes, Manner manner, LongConsumer landed)
       throws DriverException {
@@ -73,13 +71,13 @@ final class S3ObjectWriter implements StorageDriver.Publishing {
     pieceBytes = pieceBytes(settings);
   }
 
-  /// Whether it is sent at once: it stands there with its last byte, when nothing can be asked any
-  /// more before it is published.
+  /// A single streamed PUT commits with its last byte, so it cannot be used when the caller decides
+  /// later whether to publish.
   private boolean isWhole(S3DriverSettings settings) {
     return streamed && manner != Manner.PUBLISHED && sizeBytes <= settings.multipartBytes();
   }
 
-  /// The whole object, where it is sent at once; else a part of it.
+  /// Returns the bytes per request: the whole object for a single PUT, otherwise one part.
   private long pieceBytes(S3DriverSettings settings) {
     if (isWhole(settings)) {
       return sizeBytes;
@@ -91,10 +89,10 @@ final class S3ObjectWriter implements StorageDriver.Publishing {
   @Override
   public void write(ByteBuffer bytes) throws DriverException {
     if (over) {
-      throw new DriverException(new DriverError.Io(name, "it takes no more bytes"));
+      throw new DriverException(new DriverError.Io(name, "the upload is already finished"));
     }
     if (sizeBytes >= 0 && writtenBytes + bytes.remaining() > sizeBytes) {
-      throw new DriverException(new DriverError.Io(name, "more bytes than were said"));
+      throw new DriverException(new DriverError.Io(name, "more bytes written than declared"));
     }
     try {
       while (bytes.hasRemaining()) {
@@ -133,7 +131,7 @@ final class S3ObjectWriter implements StorageDriver.Publishing {
   private S3ClientResponse finish() throws DriverException {
     var sending = upload;
     if (sending == null) {
-      throw new IllegalStateException("nothing is being sent");
+      throw new IllegalStateException("No upload is in progress");
     }
     try {
       return sending.finish();
@@ -171,14 +169,14 @@ final class S3ObjectWriter implements StorageDriver.Publishing {
         : whole;
   }
 
-  /// @param part from 1 on; 0 for the whole object
+  /// @param part the 1-based part number, or 0 for the whole object
   private S3ClientRequest target(int part) throws DriverException {
     boolean whole = part == 0 || isWhole(place.settings());
     if (whole) {
       return conditional(S3ClientRequest.of(HttpMethod.PUT, key));
     }
     if (part > PARTS_MAX) {
-      throw new DriverException(new DriverError.Io(name, "it is longer than an object can be"));
+      throw new DriverException(new DriverError.Io(name, "the object exceeds the S3 limit of 10,000 parts"));
     }
     if (uploadId == null) {
       var begun = S3ClientRequest.of(HttpMethod.POST, key).with("uploads", "");
@@ -196,18 +194,18 @@ final class S3ObjectWriter implements StorageDriver.Publishing {
     return manner == Manner.IF_NEW ? request.header("if-none-match", "*") : request;
   }
 
-  /// Holds the server to the bytes that it was sent since the last time.
+  /// Checks the response's ETag against the MD5 of the bytes sent since the previous call.
   private S3ClientResponse sent(S3ClientResponse response) throws DriverException {
     var digest = md5.digest();
     place.stored(name, response);
     if (S3BucketOperations.differs(response, digest)) {
       throw new DriverException(
-          new DriverError.Io(name, "the server holds other bytes than were sent"));
+          new DriverError.Io(name, "the ETag does not match the uploaded data"));
     }
     return response;
   }
 
-  /// What has no name yet cannot be kept.
+  /// Has no effect when replacing, because S3 cannot make an unpublished object durable.
   @Override
   public void flush() throws DriverException {
     if (manner != Manner.PUBLISHED) {
@@ -221,11 +219,11 @@ final class S3ObjectWriter implements StorageDriver.Publishing {
       return;
     }
     if (over) {
-      throw new DriverException(new DriverError.Io(name, "it was given up"));
+      throw new DriverException(new DriverError.Io(name, "the upload was aborted"));
     }
     if (sizeBytes >= 0 && writtenBytes != sizeBytes) {
       abort();
-      throw new DriverException(new DriverError.Io(name, "fewer bytes than were said"));
+      throw new DriverException(new DriverError.Io(name, "fewer bytes written than declared"));
     }
     try {
       end();
@@ -265,7 +263,7 @@ final class S3ObjectWriter implements StorageDriver.Publishing {
     uploadId = null;
   }
 
-  /// Of the object that it became, as the server told it; empty if it did not.
+  /// Returns the committed object's ETag, or an empty string.
   String tag() {
     return tag;
   }
@@ -277,7 +275,7 @@ final class S3ObjectWriter implements StorageDriver.Publishing {
     }
   }
 
-  /// Never fails: what stays at the server then is seen by nobody.
+  /// Aborts the upload on a best-effort basis.
   private void abort() {
     over = true;
     if (upload != null) {

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Uploads in parts that were begun and never ended. Nobody sees them, and they are paid for.
+/// Aborts abandoned multipart uploads, which are invisible in listings but still billed.
 final class S3StaleUploadCleaner {
   private static final Logger LOG = LoggerFactory.getLogger(S3StaleUploadCleaner.class);
   private static final int PAGES_MAX = 1000;
@@ -23,8 +23,8 @@ final class S3StaleUploadCleaner {
     this.place = place;
   }
 
-  /// Gives up those that were begun before then under names of the caller's own, and those of this
-  /// process that it could not give up when it wanted to.
+  /// Retries this process's failed aborts, then aborts owned uploads that started before the
+  /// cutoff. Returns the total.
   int giveUp(Instant before, Predicate<String> own) throws DriverException {
     int left = place.abortLeft();
     var stale = new ArrayList<S3ResponseParser.Begun>();
@@ -52,7 +52,7 @@ final class S3StaleUploadCleaner {
             .with("upload-id-marker", before.nextUploadId());
   }
 
-  /// What tells no time of its beginning is left alone.
+  /// An upload without an initiation time is never considered stale.
   private boolean isStale(S3ResponseParser.Begun one, Instant before, Predicate<String> own) {
     var prefix = place.settings().prefix();
     return one.key().startsWith(prefix)
@@ -70,7 +70,7 @@ final class S3StaleUploadCleaner {
       if (!response.isMissing()) {
         place.done(name, response);
       }
-      LOG.debug("gave up the upload of {} begun {}", name, one.initiated());
+      LOG.debug("Aborted stale multipart upload name={} initiated={}", name, one.initiated());
     }
     return stale.size();
   }

@@ -14,13 +14,13 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// How much of its quota a bucket has used: counted now and then by listing it, and what this
-/// process wrote since. No server tells it.
+/// Estimates a bucket's usage against its configured quota, since S3 has no API for this. Usage is
+/// the total from an hourly listing plus this process's writes since then.
 final class S3UsageTracker {
   private static final Logger LOG = LoggerFactory.getLogger(S3UsageTracker.class);
   private static final Duration COUNTED_EVERY = Duration.ofHours(1);
 
-  /// What a bucket without a quota is said to hold: a pebibyte.
+  /// The capacity reported for a bucket without a quota: 1 PiB.
   private static final long UNLIMITED_BYTES = 1L << 50;
 
   private final S3BucketOperations place;
@@ -57,7 +57,7 @@ final class S3UsageTracker {
           countedNanos = System.nanoTime();
           counted = true;
         })
-        .onFailure(cause -> LOG.debug("bucket={} not counted", place.settings().bucket(), cause))
+        .onFailure(cause -> LOG.debug("Failed to measure bucket usage bucket={}", place.settings().bucket(), cause))
         .onComplete(_ -> counting.set(false));
   }
 
@@ -75,7 +75,7 @@ final class S3UsageTracker {
         .send(token == null ? first : first.with("continuation-token", token))
         .compose(response -> {
           if (!response.isDone()) {
-            return Future.failedFuture("the server answers " + response.status());
+            return Future.failedFuture("the server returned HTTP " + response.status());
           }
           try {
             var found = S3ResponseParser.listing(response.body());

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// The driver for S3-compatible buckets. It emulates files, directories and renames with objects.
 @NullMarked
 package io.kintsugi.driver.s3;
 

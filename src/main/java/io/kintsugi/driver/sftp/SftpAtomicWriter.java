@@ -5,7 +5,7 @@ import io.kintsugi.driver.StorageDriver;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 
-/// A file on an SSH server that is written beside its name, and then takes it.
+/// Writes a temporary file over SFTP and renames it over the target.
 final class SftpAtomicWriter implements StorageDriver.Publishing {
   private final SftpDriver driver;
   private final String name;

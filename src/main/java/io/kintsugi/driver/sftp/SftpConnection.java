@@ -12,12 +12,9 @@ import org.apache.sshd.sftp.client.extensions.openssh.OpenSSHPosixRenameExtensio
 import org.apache.sshd.sftp.client.extensions.openssh.OpenSSHStatPathExtension;
 import org.jspecify.annotations.Nullable;
 
-/// One SSH session with one SFTP channel, and what its server offers beyond version 3.
+/// An SSH session with one SFTP channel. Each OpenSSH extension is null if the server lacks it.
 ///
-/// @param rename replaces in one step; null if not offered
-/// @param sync null if not offered
-/// @param room null if not offered
-/// @param chunkBytes so much of a file is read or written at a time
+/// @param chunkBytes the maximum payload of one read or write request
 record SftpConnection(
     ClientSession session,
     SftpClient sftp,
@@ -29,7 +26,7 @@ record SftpConnection(
     implements Closeable {
   static SftpConnection of(ClientSession session, SftpClient sftp) throws IOException {
     if (!(sftp instanceof RawSftpClient raw)) {
-      throw new IOException("this client cannot speak in packets");
+      throw new IOException("the SFTP client does not support raw requests");
     }
     return new SftpConnection(
         session,
@@ -60,7 +57,7 @@ record SftpConnection(
     return session.isOpen() && !session.isClosing() && sftp.isOpen() && !sftp.isClosing();
   }
 
-  /// Cuts the connection; nobody waits for the server.
+  /// Closes the session immediately, without waiting for the server.
   @Override
   public void close() {
     session.close(true);

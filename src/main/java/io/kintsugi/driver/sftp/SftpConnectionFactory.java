@@ -36,17 +36,16 @@ import org.apache.sshd.sftp.client.SftpClientFactory;
 import org.apache.sshd.sftp.client.impl.AbstractSftpClient;
 import org.jspecify.annotations.Nullable;
 
-/// Makes SSH sessions that look at nothing but their settings: no configuration, keys or agent of
-/// the account that runs the process.
+/// Opens authenticated SFTP connections using only [SftpSettings]. The SSH configuration, keys and
+/// agent of the operating system user are ignored.
 final class SftpConnectionFactory implements ConnectionPool.Maker<SftpConnection>, AutoCloseable {
   private static final Duration HEARTBEAT = Duration.ofSeconds(10);
   private static final int MISSED_HEARTBEATS = 3;
   private static final int NETWORK_THREADS = 2;
 
-  /// Taken from a socket at a time.
   private static final int NETWORK_READ_BYTES = 128 << 10;
 
-  /// The first that both sides know is taken; the processor helps with those in front.
+  /// In order of preference, with hardware-accelerated ciphers first.
   private static final List<BuiltinCiphers> CIPHERS =
       List.of(
           BuiltinCiphers.aes128gcm,
@@ -57,7 +56,7 @@ final class SftpConnectionFactory implements ConnectionPool.Maker<SftpConnection
 
   private final SftpSettings settings;
 
-  /// One for each origin: in a shared one a server that is stuck delays the heartbeats of others.
+  /// One client per origin, so that a stalled server cannot delay other origins' heartbeats.
   private final SshClient client;
 
   private final SftpClientFactory clients;
@@ -80,7 +79,7 @@ final class SftpConnectionFactory implements ConnectionPool.Maker<SftpConnection
     CoreModuleProperties.CHANNEL_OPEN_TIMEOUT.set(client, timeout);
     CoreModuleProperties.AUTH_TIMEOUT.set(client, timeout);
     CoreModuleProperties.NIO2_READ_BUFFER_SIZE.set(client, NETWORK_READ_BYTES);
-    // A question for the next piece must not wait until the server has acknowledged the last.
+    // Nagle's algorithm would delay pipelined requests.
     CoreModuleProperties.TCP_NODELAY.set(client, true);
     SftpModuleProperties.SFTP_CHANNEL_OPEN_TIMEOUT.set(client, timeout);
     AbstractSftpClient.SFTP_CLIENT_CMD_TIMEOUT.set(client, timeout);
@@ -99,7 +98,7 @@ final class SftpConnectionFactory implements ConnectionPool.Maker<SftpConnection
     return ways;
   }
 
-  /// Nothing is learnt from a first meeting, nor while the file is missing.
+  /// Rejects unknown hosts (no trust on first use), and all hosts while the file is unreadable.
   private static ServerKeyVerifier verifier(Path knownHosts) {
     var known = new KnownHostsServerKeyVerifier(RejectAllServerKeyVerifier.INSTANCE, knownHosts);
     return (session, address, key) ->
@@ -171,12 +170,12 @@ final class SftpConnectionFactory implements ConnectionPool.Maker<SftpConnection
         return keys;
       }
     } catch (IOException | GeneralSecurityException | RuntimeException e) {
-      // Its words may hold parts of the file.
+      // The cause is dropped deliberately: its message may contain key material.
       throw new DriverException(
           new DriverError.Misconfigured(
-              "", "no key can be read from " + file + ": " + e.getClass().getSimpleName()));
+              "", "cannot read a private key from " + file + ": " + e.getClass().getSimpleName()));
     }
-    throw new DriverException(new DriverError.Misconfigured("", file + " holds no private key"));
+    throw new DriverException(new DriverError.Misconfigured("", file + " contains no private key"));
   }
 
   @Override

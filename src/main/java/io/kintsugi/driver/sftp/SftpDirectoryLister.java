@@ -19,19 +19,18 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// What an SSH server tells of its names, by paths that are its own.
+/// SFTP directory and metadata operations. Paths are server paths, not relative to the origin root.
 final class SftpDirectoryLister {
   private static final Logger LOG = LoggerFactory.getLogger(SftpDirectoryLister.class);
 
-  /// Of a file's mode, what its owner, its group and others may do.
   private static final int RIGHTS = 0777;
 
-  /// Stands in names that are no UTF-8, and that therefore nobody can ask for: they are missed.
+  /// Marks a name that is not valid UTF-8. Such a file cannot be addressed and is listed as
+  /// unreadable.
   private static final char UNREADABLE = '\uFFFD';
 
   private SftpDirectoryLister() {}
 
-  /// Null if nothing bears the path.
   static @Nullable Attributes lookUp(SftpClient client, String path) throws IOException {
     try {
       return client.lstat(path);
@@ -43,8 +42,7 @@ final class SftpDirectoryLister {
     }
   }
 
-  /// Who may do what with a file holds for the one that takes its place, too. A server that cannot
-  /// say so is no reason not to have it.
+  /// Copies the mode of a file to its replacement on a best-effort basis.
   static void takeRights(SftpClient client, @Nullable Attributes there, String path) {
     if (there == null || !there.getFlags().contains(Attribute.Perms)) {
       return;
@@ -52,7 +50,7 @@ final class SftpDirectoryLister {
     try {
       client.setStat(path, new Attributes().perms(there.getPermissions() & RIGHTS));
     } catch (IOException e) {
-      LOG.debug("a file has other rights than before: {}", e.getMessage());
+      LOG.debug("Failed to preserve file permissions error={}", e.getMessage());
     }
   }
 
@@ -73,7 +71,7 @@ final class SftpDirectoryLister {
     return true;
   }
 
-  /// A folder with all that is missing above it.
+  /// Creates a directory and its missing ancestors.
   static void createDirectories(SftpClient client, String path) throws IOException {
     var missing = new ArrayList<String>();
     for (var at = path;

@@ -5,11 +5,11 @@ import java.io.IOException;
 import org.apache.sshd.sftp.client.extensions.openssh.OpenSSHStatExtensionInfo;
 import org.jspecify.annotations.Nullable;
 
-/// What an SSH server tells of the file system behind a path.
+/// File system statistics from the `statvfs@openssh.com` extension.
 ///
-/// @param told null if it tells nothing
+/// @param stats null if the server lacks the extension
 record SftpDiskSpace(@Nullable OpenSSHStatExtensionInfo told) {
-  /// Less room than this is none.
+  /// A file system with less free space counts as full.
   private static final long FULL_BYTES = 1L << 20;
 
   static SftpDiskSpace of(SftpConnection link, String path) throws IOException {
@@ -35,7 +35,7 @@ record SftpDiskSpace(@Nullable OpenSSHStatExtensionInfo told) {
         && ((told.f_files > 0 && told.f_favail == 0) || told.f_bavail * told.f_frsize < FULL_BYTES);
   }
 
-  /// Empty if the server does not tell one file system from another.
+  /// Returns an empty string if unknown.
   String fileSystem() {
     return told == null ? "" : Long.toHexString(told.f_fsid);
   }

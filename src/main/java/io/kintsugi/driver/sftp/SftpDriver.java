@@ -19,11 +19,12 @@ import org.apache.sshd.sftp.client.SftpClient.CloseableHandle;
 import org.apache.sshd.sftp.client.SftpClient.OpenMode;
 import org.jspecify.annotations.Nullable;
 
-/// A folder on an SSH server, by SFTP version 3 with the extensions of OpenSSH where it has them.
+/// A [StorageDriver] for a directory on an SSH server, using SFTP version 3 and the OpenSSH
+/// extensions where available.
 ///
-/// The protocol cannot flush a folder. Names survive a loss of the server's power once its file
-/// system has written them by itself; a shard or a copy that is lost by that is healed like any
-/// other. [#shortcomings] says what else this server lacks.
+/// SFTP cannot fsync a directory, so new entries become durable only when the server's file system
+/// writes them back. A file lost that way is healed like any other. [#limitations] lists the
+/// missing extensions.
 public final class SftpDriver implements StorageDriver {
   private static final Set<OpenMode> NEW =
       EnumSet.of(OpenMode.Create, OpenMode.Exclusive, OpenMode.Write);
@@ -43,7 +44,7 @@ public final class SftpDriver implements StorageDriver {
     T call(SftpConnection link) throws IOException, DriverException;
   }
 
-  /// What may be done twice without harm.
+  /// Runs an operation that may be retried on a new connection.
   private <T> T ask(String name, Work<T> work) throws DriverException {
     return links.run(name, true, link -> translate(name, link, work));
   }
@@ -60,7 +61,7 @@ public final class SftpDriver implements StorageDriver {
       links.requireOpen(name);
       throw SftpErrorMapper.exception(name, e);
     } catch (IllegalStateException e) {
-      // How the library says that it is being closed.
+      // Apache SSHD throws this while the client is closing.
       throw new DriverException(new DriverError.Disconnected(name, "closed"), e);
     }
   }
@@ -76,7 +77,7 @@ public final class SftpDriver implements StorageDriver {
         "",
         link -> {
           if (!link.sftp().stat(path("")).isDirectory()) {
-            throw new DriverException(new DriverError.Io("", "not a folder"));
+            throw new DriverException(new DriverError.Io("", "not a directory"));
           }
           return new Identity(
               settings.host()
@@ -204,7 +205,7 @@ public final class SftpDriver implements StorageDriver {
     }
   }
 
-  /// Opens on a connection that then belongs to the file as long as it is open.
+  /// Opens a file that holds its connection lease until it is closed.
   private SftpFile open(String name, boolean repeatable, Work<CloseableHandle> work)
       throws DriverException {
     return links.open(
@@ -226,7 +227,7 @@ public final class SftpDriver implements StorageDriver {
     }
   }
 
-  /// OpenSSH says `Failure` for a full disk and for one that takes no writes alike.
+  /// Refines a generic error: OpenSSH reports both a full and a read-only disk as `Failure`.
   private DriverError diagnose(SftpConnection link, String name, DriverError told)
       throws IOException {
     if (!(told instanceof DriverError.Io)) {
@@ -269,7 +270,7 @@ public final class SftpDriver implements StorageDriver {
         });
   }
 
-  /// The protocol has no word for it; that the folder is there is all that can be made sure of.
+  /// SFTP has no directory fsync, so this only checks that the directory exists.
   @Override
   public void flushDirectory(String directory) throws DriverException {
     ask(directory, link -> link.sftp().stat(path(directory)));
@@ -320,7 +321,7 @@ public final class SftpDriver implements StorageDriver {
         });
   }
 
-  /// By the plain renaming of the protocol, which replaces nothing.
+  /// Uses the standard SFTP rename, which never overwrites.
   @Override
   public void move(String from, String to) throws DriverException {
     PathValidator.require(to);
@@ -340,7 +341,7 @@ public final class SftpDriver implements StorageDriver {
         });
   }
 
-  /// Lets a file take the name of another in one step.
+  /// Atomically renames a temporary file over `name`.
   void replace(String passing, String name) throws DriverException {
     once(
         name,
@@ -357,7 +358,7 @@ public final class SftpDriver implements StorageDriver {
           } else {
             throw new DriverException(
                 new DriverError.Misconfigured(
-                    name, "this server cannot replace a file in one step"));
+                    name, "the server cannot replace files atomically"));
           }
           return true;
         });
@@ -384,22 +385,21 @@ public final class SftpDriver implements StorageDriver {
         "",
         link -> {
           var lacks = new ArrayList<String>();
-          lacks.add("a folder cannot be flushed by SFTP");
+          lacks.add("SFTP cannot flush directories");
           if (link.sync() == null) {
-            lacks.add("the server does not offer fsync@openssh.com: nothing can be flushed");
+            lacks.add("the server does not offer fsync@openssh.com: files cannot be flushed");
           }
           if (link.rename() == null) {
             lacks.add(
-                "the server does not offer posix-rename@openssh.com: no file can be replaced");
+                "the server does not offer posix-rename@openssh.com: files cannot be replaced");
           }
           if (link.room() == null) {
-            lacks.add("the server does not offer statvfs@openssh.com: its room is not known");
+            lacks.add("the server does not offer statvfs@openssh.com: capacity is unknown");
           }
           return lacks;
         });
   }
 
-  /// How many connections there are just now.
   public int connections() {
     return links.size();
   }

@@ -12,7 +12,7 @@ import org.apache.sshd.sftp.common.SftpConstants;
 import org.apache.sshd.sftp.common.SftpException;
 import org.jspecify.annotations.Nullable;
 
-/// What an SSH server, or the way to it, meant.
+/// Maps SFTP status codes and SSH transport failures to [DriverError].
 final class SftpErrorMapper {
   private SftpErrorMapper() {}
 
@@ -47,7 +47,7 @@ final class SftpErrorMapper {
     };
   }
 
-  /// The library wraps what it met several times over.
+  /// Searches the cause chain, because Apache SSHD wraps exceptions repeatedly.
   private static boolean isTimeout(Throwable cause) {
     for (Throwable t = cause; t != null; t = t.getCause()) {
       if (t instanceof TimeoutException || t instanceof InterruptedIOException) {
@@ -57,18 +57,18 @@ final class SftpErrorMapper {
     return false;
   }
 
-  /// Why no connection comes about as long as nobody changes something; null if that is not so.
+  /// Explains a connection failure that needs operator action; null for other failures.
   static @Nullable String refusal(IOException cause, SftpSettings settings) {
     if (!(cause instanceof SshException e)) {
       return null;
     }
     return switch (e.getDisconnectCode()) {
       case SshConstants.SSH2_DISCONNECT_NO_MORE_AUTH_METHODS_AVAILABLE ->
-          "the server refuses the user " + settings.user();
+          "authentication failed for user " + settings.user();
       case SshConstants.SSH2_DISCONNECT_HOST_KEY_NOT_VERIFIABLE ->
           Files.isReadable(settings.knownHosts())
-              ? "the key of the server is not the one in " + settings.knownHosts()
-              : settings.knownHosts() + " cannot be read, so no server's key is known";
+              ? "the server's host key does not match any in " + settings.knownHosts()
+              : settings.knownHosts() + " cannot be read, so the host key cannot be verified";
       default -> null;
     };
   }

@@ -17,8 +17,8 @@ import java.util.concurrent.Semaphore;
 import org.apache.sshd.sftp.client.SftpClient.Attributes;
 import org.apache.sshd.sftp.client.SftpClient.CloseableHandle;
 
-/// A file that is open on an SSH server. It stays with the connection that it was opened on: if
-/// that breaks, the file is lost, and is opened anew by who still needs it.
+/// An open SFTP file, bound to the connection that opened it. If the connection fails, the caller
+/// must reopen the file.
 final class SftpFile implements StorageDriver.Opened {
   interface Deed {
     void call() throws IOException;
@@ -59,7 +59,7 @@ final class SftpFile implements StorageDriver.Opened {
   private DriverException fault(IOException cause) {
     var exception = SftpErrorMapper.exception(name, cause);
     if (exception.fault() instanceof DriverError.Timeout && !lease.connection().isUsable()) {
-      // What was being sent when the connection was closed is told by the library as too late.
+      // Apache SSHD reports a send interrupted by a close as a timeout.
       exception = new DriverException(new DriverError.Disconnected(name, "closed"), cause);
     }
     if (ConnectionPool.isBroken(exception.fault())) {
@@ -96,7 +96,7 @@ final class SftpFile implements StorageDriver.Opened {
     }
   }
 
-  /// Writes by position, with many packets on their way.
+  /// Pipelines positional writes.
   static final class Writer {
     private final SftpFile file;
     private final SftpFaultWords words;
@@ -124,13 +124,13 @@ final class SftpFile implements StorageDriver.Opened {
       }
     }
 
-    /// Done when the server has, and where it can has flushed, all that was written.
+    /// Waits for all writes and fsyncs if the server supports it.
     void flush() throws DriverException {
       settle();
       file.sync();
     }
 
-    /// As this version of the protocol can say it: in whole seconds, and of reading too.
+    /// SFTP version 3 has one-second precision and also requires an access time.
     void date(Instant modified) throws DriverException {
       settle();
       var time = FileTime.from(modified.truncatedTo(ChronoUnit.SECONDS));
@@ -148,7 +148,6 @@ final class SftpFile implements StorageDriver.Opened {
       }
     }
 
-    /// The server says no more than that it failed, so it is asked what may be the matter.
     private DriverException fail(IOException cause) {
       var exception = file.fault(cause);
       return exception.fault() instanceof DriverError.Io
@@ -156,7 +155,6 @@ final class SftpFile implements StorageDriver.Opened {
           : exception;
     }
 
-    /// What was not waited for is not known to be there.
     void close() throws DriverException {
       try {
         if (file.lease.isTrusted()) {
@@ -168,7 +166,7 @@ final class SftpFile implements StorageDriver.Opened {
     }
   }
 
-  /// Finds out what a server meant that only said `Failure`.
+  /// Determines the cause of a generic `Failure` status.
   interface SftpFaultWords {
     DriverError of(String name, DriverError told);
   }
@@ -260,7 +258,7 @@ final class SftpFile implements StorageDriver.Opened {
       }
     }
 
-    /// The library keeps every answer until somebody takes it.
+    /// Apache SSHD retains every response until it is received, so it must be drained.
     @Override
     public boolean drop(Integer request) {
       if (!file.lease.isTrusted()) {

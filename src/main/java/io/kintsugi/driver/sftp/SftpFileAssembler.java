@@ -17,20 +17,18 @@ import org.apache.sshd.sftp.common.SftpConstants;
 import org.apache.sshd.sftp.common.SftpException;
 import org.jspecify.annotations.Nullable;
 
-/// A file on an SSH server that is put together beside its name; ranges of another go there by the
-/// extension `copy-data`, which OpenSSH has since 9.0.
+/// Assembles a temporary file on an SSH server and renames it over the target. Ranges are copied
+/// server-side with the `copy-data` extension (OpenSSH 9.0 and later).
 final class SftpFileAssembler implements StorageDriver.Assembling {
   private static final String EXTENSION = "copy-data";
 
-  /// More is asked for in turns, each of which the server answers in time.
+  /// Longer ranges are split so that each request completes within the timeout.
   private static final long COPY_BYTES = 32L << 20;
 
-  /// Room for the head of a packet, the name of the extension and two handles.
+  /// Enough for the packet header, the extension name and two handles.
   private static final int PACKET_BYTES = 1 << 10;
 
-  /// Where it goes.
-  ///
-  /// @param timeout for one answer
+  /// @param timeout applies to each response
   record Way(SftpDriver driver, String name, String passing, Duration timeout) {}
 
   private final Way way;
@@ -54,7 +52,7 @@ final class SftpFileAssembler implements StorageDriver.Assembling {
         : new StorageDriver.Copying.Never("the server does not offer " + EXTENSION);
   }
 
-  /// Both files belong to one session: only that knows both handles.
+  /// Opens the base on the same connection, because handles are valid only within their session.
   static SftpFileAssembler begin(
       Way way, SftpFile file, @Nullable String basePath, SftpFile.Writer writer)
       throws DriverException {
@@ -82,7 +80,7 @@ final class SftpFileAssembler implements StorageDriver.Assembling {
   public void copy(long position, long lengthBytes) throws DriverException {
     var from = base;
     if (from == null) {
-      throw new DriverException(new DriverError.Io(way.name(), "there is nothing to copy from"));
+      throw new DriverException(new DriverError.Io(way.name(), "no base file to copy from"));
     }
     for (long done = 0; done < lengthBytes; ) {
       long at = position + done;
@@ -104,13 +102,13 @@ final class SftpFileAssembler implements StorageDriver.Assembling {
     var raw = file.link().raw();
     var response = raw.receive(raw.send(SftpConstants.SSH_FXP_EXTENDED, request), way.timeout());
     if (response == null) {
-      throw new SocketTimeoutException("no answer in time");
+      throw new SocketTimeoutException("SFTP request timed out");
     }
     response.getInt();
     int kind = response.getUByte();
     response.getInt();
     if (kind != SftpConstants.SSH_FXP_STATUS) {
-      throw new IOException("the server answered a packet of kind " + kind);
+      throw new IOException("unexpected SFTP packet type " + kind);
     }
     int status = response.getInt();
     if (status != SftpConstants.SSH_FX_OK) {
@@ -149,7 +147,7 @@ final class SftpFileAssembler implements StorageDriver.Assembling {
     modified = time == null ? Instant.EPOCH : time.toInstant();
   }
 
-  /// To take the name changes nothing of the time, and whoever writes to it later does.
+  /// The rename preserves the modification time, so a different time means a later write.
   @Override
   public StorageDriver.@Nullable Entry published() throws DriverException {
     var told = modified == null ? null : way.driver().stat(way.name());

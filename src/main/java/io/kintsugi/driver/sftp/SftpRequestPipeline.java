@@ -10,36 +10,36 @@ import org.apache.sshd.sftp.client.RawSftpClient;
 import org.apache.sshd.sftp.common.SftpConstants;
 import org.apache.sshd.sftp.common.SftpException;
 
-/// Questions about the bytes of one open file, sent without waiting for the answers to earlier
-/// ones: over a long way the time is in the waiting.
+/// Sends SFTP reads and writes for one file without waiting for earlier responses, to hide network
+/// latency.
 final class SftpRequestPipeline {
-  /// Every server takes so much at a time.
+  /// The payload size that every server accepts.
   static final int CHUNK_BYTES = 32 << 10;
 
-  /// The most that is asked for or sent at a time, where the server says that it takes it.
+  /// The payload limit when the server advertises larger requests.
   static final int CHUNK_BYTES_MAX = 128 << 10;
 
-  /// On their way at once, of one file.
+  /// The maximum bytes in flight per file.
   static final int WINDOW_BYTES = 2 << 20;
 
-  /// Room for what stands between the handle and the bytes.
+  /// Space for the offset and length fields.
   private static final int HEAD_BYTES = 32;
 
-  /// Room for the heads of both protocols.
+  /// Space for the SSH and SFTP headers.
   private static final int ROOM_BYTES = 32;
 
   private final RawSftpClient client;
   private final byte[] handle;
   private final Duration timeout;
 
-  /// @param timeout for one answer
+  /// @param timeout applies to each response
   SftpRequestPipeline(RawSftpClient client, byte[] handle, Duration timeout) {
     this.client = client;
     this.handle = handle.clone();
     this.timeout = timeout;
   }
 
-  /// Asks; answers the number of the question.
+  /// Sends a read and returns its request id.
   int askRead(long position, int lengthBytes) throws IOException {
     var request = question(0);
     request.putLong(position);
@@ -47,7 +47,7 @@ final class SftpRequestPipeline {
     return send(SftpConstants.SSH_FXP_READ, request);
   }
 
-  /// Takes so many bytes from the buffer.
+  /// Sends `lengthBytes` from the buffer and returns the request id.
   int sendWrite(long position, ByteBuffer bytes, int lengthBytes) throws IOException {
     var request = question(lengthBytes);
     request.putLong(position);
@@ -58,12 +58,12 @@ final class SftpRequestPipeline {
     return send(SftpConstants.SSH_FXP_WRITE, request);
   }
 
-  /// The library waits for the question before this one to have left, not for this one.
+  /// Blocks only until the previous request has been sent.
   private int send(int kind, Buffer request) throws IOException {
     return client.write(kind, request).getId();
   }
 
-  /// The library's head goes before it without a copy.
+  /// Reserves leading space so that the library can prepend its headers without copying.
   private Buffer question(int extraBytes) {
     var buffer = new ByteArrayBuffer(ROOM_BYTES + handle.length + HEAD_BYTES + extraBytes, false);
     buffer.wpos(ROOM_BYTES);
@@ -72,8 +72,7 @@ final class SftpRequestPipeline {
     return buffer;
   }
 
-  /// The answer to a read; fewer bytes than were asked for may come in the middle of a file too,
-  /// none only at its end.
+  /// Returns the data of a read. Short reads can occur anywhere; empty means end of file.
   ByteBuffer awaitRead(int request) throws IOException {
     var response = await(request);
     int kind = response.getUByte();
@@ -81,7 +80,7 @@ final class SftpRequestPipeline {
     if (kind == SftpConstants.SSH_FXP_DATA) {
       int length = response.getInt();
       if (length < 0 || length > response.available()) {
-        throw new IOException("the server answered less than it said");
+        throw new IOException("truncated SFTP data packet");
       }
       return ByteBuffer.wrap(response.array(), response.rpos(), length).slice();
     }
@@ -102,11 +101,11 @@ final class SftpRequestPipeline {
     }
   }
 
-  /// An answer, behind its length.
+  /// Returns the response, positioned after its length field.
   private Buffer await(int request) throws IOException {
     var response = client.receive(request, timeout);
     if (response == null) {
-      throw new SocketTimeoutException("no answer in time");
+      throw new SocketTimeoutException("SFTP request timed out");
     }
     response.getInt();
     return response;
@@ -114,7 +113,7 @@ final class SftpRequestPipeline {
 
   private static int status(int kind, Buffer response) throws IOException {
     if (kind != SftpConstants.SSH_FXP_STATUS) {
-      throw new IOException("the server answered a packet of kind " + kind);
+      throw new IOException("unexpected SFTP packet type " + kind);
     }
     return response.getInt();
   }

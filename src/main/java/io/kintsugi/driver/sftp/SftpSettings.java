@@ -5,13 +5,13 @@ import io.kintsugi.driver.support.ConnectionPoolSettings;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/// A folder on an SSH server.
+/// Settings for an [SftpDriver].
 ///
-/// @param root absolute, or relative to the user's home
-/// @param password null if a key is used
-/// @param keyFile an OpenSSH or PEM private key; null if a password is used
-/// @param passphrase of the key file; null if it has none
-/// @param knownHosts in the format of OpenSSH; a server whose key it does not hold is refused
+/// @param root absolute, or relative to the user's home directory
+/// @param password null if only a key is used
+/// @param keyFile an OpenSSH or PEM private key; null if only a password is used
+/// @param passphrase null if the key is not encrypted
+/// @param knownHosts an OpenSSH known_hosts file; servers not listed in it are rejected
 public record SftpSettings(
     String host,
     int port,
@@ -26,7 +26,7 @@ public record SftpSettings(
 
   public SftpSettings {
     if (password == null && keyFile == null) {
-      throw new IllegalArgumentException("neither a password nor a key file is given");
+      throw new IllegalArgumentException("a password or a key file is required");
     }
   }
 }

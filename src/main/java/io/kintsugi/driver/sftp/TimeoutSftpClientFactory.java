@@ -10,8 +10,8 @@ import org.apache.sshd.sftp.client.SftpVersionSelector;
 import org.apache.sshd.sftp.client.impl.DefaultSftpClient;
 import org.apache.sshd.sftp.client.impl.DefaultSftpClientFactory;
 
-/// Makes SFTP clients that wait no longer than that for any answer. The library's own wait as long
-/// as a session may be idle.
+/// Creates SFTP clients with a per-response timeout. The default client waits for the whole session
+/// idle timeout.
 final class TimeoutSftpClientFactory extends DefaultSftpClientFactory {
   private final Duration timeout;
 
@@ -35,7 +35,7 @@ final class TimeoutSftpClientFactory extends DefaultSftpClientFactory {
         SftpErrorDataHandler errors,
         Duration timeout)
         throws IOException {
-      // Before the rest, which speaks to the server already.
+      // Assigned first, because the superclass constructor already talks to the server.
       this.timeout = timeout;
       super(session, selector, errors);
     }
@@ -44,7 +44,7 @@ final class TimeoutSftpClientFactory extends DefaultSftpClientFactory {
     public Buffer receive(int id) throws IOException {
       var response = receive(id, timeout);
       if (response == null) {
-        throw new SocketTimeoutException("no answer in time");
+        throw new SocketTimeoutException("SFTP request timed out");
       }
       return response;
     }

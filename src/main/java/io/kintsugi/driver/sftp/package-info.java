@@ -1,4 +1,4 @@
-/// Describe this package.
+/// The SFTP driver, built on Apache MINA SSHD with pooled connections and pipelined I/O.
 @NullMarked
 package io.kintsugi.driver.sftp;
 

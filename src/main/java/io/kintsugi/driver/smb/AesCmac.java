@@ -9,16 +9,15 @@ import javax.crypto.ShortBufferException;
 import javax.crypto.spec.IvParameterSpec;
 import javax.crypto.spec.SecretKeySpec;
 
-/// AES-CMAC (RFC 4493), by which each message of an SMB 3 session is signed. The processor's own
-/// instructions do it, by way of the JDK's cipher; that of the library is plain Java, and several
-/// times as slow as a disk.
+/// AES-CMAC (RFC 4493) for SMB 3 message signing, built on the JDK's hardware-accelerated AES. The
+/// pure-Java implementation that SMBJ uses is several times slower than a disk.
 final class AesCmac implements Mac {
   private static final int BLOCK = 16;
 
-  /// What the cipher makes of the blocks goes here, and is looked at by nobody.
+  /// Size of the scratch buffer for discarded intermediate CBC output.
   private static final int SINK_BYTES = 16 << 10;
 
-  /// Of the field that the keys of the last block are made in.
+  /// The constant Rb used in subkey generation.
   private static final int POLYNOMIAL = 0x87;
 
   private static final int PADDING = 0x80;
@@ -26,7 +25,7 @@ final class AesCmac implements Mac {
   private final Cipher cipher;
   private final byte[] sink = new byte[SINK_BYTES];
 
-  /// The end of what came so far: the last block is treated otherwise, and may come yet.
+  /// Holds back the latest block, because the final one is processed differently.
   private final byte[] last = new byte[BLOCK];
 
   private int lastBytes;
@@ -88,7 +87,7 @@ final class AesCmac implements Mac {
       return;
     }
     chain(last, 0, BLOCK);
-    // At least one byte stays for the last block.
+    // Keep at least one byte for the final block.
     int whole = (left - 1) / BLOCK * BLOCK;
     chain(array, offset + taken, whole);
     lastBytes = left - whole;
@@ -118,7 +117,7 @@ final class AesCmac implements Mac {
     }
     lastBytes = 0;
     try {
-      // The cipher is then as it was at first.
+      // doFinal also resets the cipher.
       return cipher.doFinal(last);
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException(e);

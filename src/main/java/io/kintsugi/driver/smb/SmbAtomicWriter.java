@@ -7,7 +7,7 @@ import io.kintsugi.driver.support.BlockingBackoff;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 
-/// A file on an SMB server that is written beside its name, and then takes it.
+/// Writes a temporary file over SMB and renames it over the target.
 final class SmbAtomicWriter implements StorageDriver.Publishing {
   private final SmbDriver driver;
   private final String name;
@@ -48,7 +48,7 @@ final class SmbAtomicWriter implements StorageDriver.Publishing {
     published = true;
   }
 
-  /// Lets an open file take the name of another in one step.
+  /// Atomically renames an open file over `name`, retrying while the target is open elsewhere.
   static void replace(SmbDriver driver, SmbFile file, String name) throws DriverException {
     var target = driver.path(name);
     driver.requireDistinct(name);

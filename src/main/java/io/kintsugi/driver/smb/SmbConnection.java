@@ -8,15 +8,15 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.net.Socket;
 
-/// One connection to an SMB server with one share of it.
+/// An authenticated connection to one SMB share.
 record SmbConnection(Socket socket, SMBClient client, Connection connection, DiskShare share)
     implements Closeable {
-  /// The connection itself would not tell while something is being sent.
+  /// Checks the socket, because querying the SMBJ connection blocks during a send.
   boolean isUsable() {
     return !socket.isClosed() && share.isConnected();
   }
 
-  /// Cuts the connection; nobody waits for the server, nor for an answer that will not come.
+  /// Closes the connection immediately and fails all pending requests.
   @Override
   public void close() throws IOException {
     try {

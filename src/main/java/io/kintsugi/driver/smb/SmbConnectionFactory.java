@@ -23,8 +23,8 @@ import java.util.concurrent.TimeUnit;
 import javax.net.SocketFactory;
 import org.jspecify.annotations.Nullable;
 
-/// Makes connections to one share. What is signed or encrypted is what both sides agree on; version
-/// 3 of the protocol keeps others from talking them out of it.
+/// Opens authenticated connections to one share. Only SMB 3 is offered, because it protects the
+/// negotiation of signing and encryption against downgrades.
 final class SmbConnectionFactory implements ConnectionPool.Maker<SmbConnection> {
   private final SmbSettings settings;
 
@@ -32,8 +32,7 @@ final class SmbConnectionFactory implements ConnectionPool.Maker<SmbConnection> 
     this.settings = settings;
   }
 
-  /// Each connection has a client of its own: the library shares one connection between all users
-  /// of a client.
+  /// Creates one client per connection, because an SMBJ client shares a single connection per host.
   private SMBClient client(ConnectingWithin sockets) {
     return new SMBClient(
         SmbConfig.builder()
@@ -64,12 +63,12 @@ final class SmbConnectionFactory implements ConnectionPool.Maker<SmbConnection> 
                   settings.domain() == null ? "" : settings.domain()));
       if (session.isGuest() || session.isAnonymous()) {
         throw new DriverException(
-            new DriverError.Misconfigured("", "the server takes the user for a guest"));
+            new DriverError.Misconfigured("", "the server granted only guest access; check the user name"));
       }
       if (session.connectShare(settings.share()) instanceof DiskShare share) {
         return new SmbConnection(sockets.made(), client, connection, share);
       }
-      throw new DriverException(new DriverError.Misconfigured("", "the share is no folder"));
+      throw new DriverException(new DriverError.Misconfigured("", "the share is not a disk share"));
     } catch (IOException | RuntimeException e) {
       sockets.cut();
       throw refused(e);
@@ -79,16 +78,16 @@ final class SmbConnectionFactory implements ConnectionPool.Maker<SmbConnection> 
     }
   }
 
-  /// Whoever is denied while he connects will be denied again.
+  /// Treats access denied during setup as misconfiguration, since a retry cannot succeed.
   private static DriverException refused(Exception cause) {
     if (cause instanceof SMBApiException e && e.getStatus() == NtStatus.STATUS_NOT_SUPPORTED) {
       return new DriverException(
-          new DriverError.Misconfigured("", "the server does not speak version 3 of SMB"), cause);
+          new DriverError.Misconfigured("", "the server does not support SMB 3"), cause);
     }
     var fault = SmbErrorMapper.fault("", cause);
     return new DriverException(
         fault instanceof DriverError.Denied
-            ? new DriverError.Misconfigured("", "the server denies the share to the user")
+            ? new DriverError.Misconfigured("", "the user is denied access to the share")
             : fault,
         cause);
   }
@@ -98,24 +97,22 @@ final class SmbConnectionFactory implements ConnectionPool.Maker<SmbConnection> 
     return connection.isUsable();
   }
 
-  /// Sockets that do not wait longer than that for a server that does not answer at all.
+  /// Creates the connection's socket with connect and write timeouts.
   private static final class ConnectingWithin extends SocketFactory {
     private final Duration timeout;
     private final Duration sending;
     private @Nullable Socket made;
 
-    /// @param sending how long one writing may take
     ConnectingWithin(Duration timeout, Duration sending) {
       this.timeout = timeout;
       this.sending = sending;
     }
 
-    /// The one socket that was made.
     Socket made() {
       return Objects.requireNonNull(made);
     }
 
-    /// The library closes it only where it expects a failure. Its thread ends with it.
+    /// SMBJ does not close the socket after every failure. Closing it also ends the reader thread.
     void cut() {
       if (made != null) {
         Closeables.quietly(made);

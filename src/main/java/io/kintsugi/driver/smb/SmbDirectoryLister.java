@@ -18,7 +18,7 @@ import java.util.EnumSet;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/// What an SMB server tells of its names, by paths within the share.
+/// SMB directory and metadata operations. Paths are relative to the share.
 final class SmbDirectoryLister {
   private static final long DIRECTORY = FileAttributes.FILE_ATTRIBUTE_DIRECTORY.getValue();
   private static final long LINK = FileAttributes.FILE_ATTRIBUTE_REPARSE_POINT.getValue();
@@ -41,7 +41,7 @@ final class SmbDirectoryLister {
     return share.openDirectory(path, access, null, SMB2ShareAccess.ALL, FILE_OPEN, null);
   }
 
-  /// @param name of the folder, below the root
+  /// @param name the directory's path relative to the origin root
   static void each(
       DiskShare share, String path, String name, Consumer<FileIdBothDirectoryInformation> taking)
       throws DriverException {

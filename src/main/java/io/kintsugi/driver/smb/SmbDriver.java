@@ -24,12 +24,11 @@ import java.util.Set;
 import java.util.concurrent.Semaphore;
 import org.jspecify.annotations.Nullable;
 
-/// A folder of a share on an SMB 3 server.
+/// A [StorageDriver] for a directory on an SMB 3 share.
 ///
-/// Servers of this kind let nobody take a file's place while it is open elsewhere, so a publishing
-/// waits a while for readers and then fails with [DriverError.Denied]. Where the server takes names
-/// for one that differ by case alone, only the one that it lists is there, and nothing takes
-/// another.
+/// SMB cannot replace a file that is open elsewhere, so publishing retries until the timeout and
+/// then fails with [DriverError.AccessDenied]. On case-insensitive servers a file is accessible
+/// only under its listed spelling, and conflicting names are rejected.
 public final class SmbDriver implements StorageDriver {
   private final SmbSettings settings;
   private final ConnectionPool<SmbConnection> links;
@@ -44,7 +43,7 @@ public final class SmbDriver implements StorageDriver {
     T call(DiskShare share) throws DriverException;
   }
 
-  /// What may be done twice without harm.
+  /// Runs an operation that may be retried on a new connection.
   private <T> T ask(String name, Work<T> work) throws DriverException {
     return links.run(name, true, link -> translate(name, link, work));
   }
@@ -73,7 +72,7 @@ public final class SmbDriver implements StorageDriver {
         share -> {
           var told = share.getFileInformation(path(""));
           if (!told.getStandardInformation().isDirectory()) {
-            throw new DriverException(new DriverError.Io("", "not a folder"));
+            throw new DriverException(new DriverError.Io("", "not a directory"));
           }
           return new Identity(
               settings.host()
@@ -132,7 +131,7 @@ public final class SmbDriver implements StorageDriver {
                 PathValidator.last(name), SmbEntryLookup.look(share, path(name), name)));
   }
 
-  /// Fails with [DriverError.Alike] if the server would take a name for another that is there.
+  /// Fails with [DriverError.CaseConflict] if the name differs from an existing one only in case.
   void requireDistinct(String name) throws DriverException {
     ask(
         name,
@@ -230,7 +229,7 @@ public final class SmbDriver implements StorageDriver {
     return SmbEntryLookup.open(share, path(name), name, access, disposition);
   }
 
-  /// Opens on a connection that then belongs to the file as long as it is open.
+  /// Opens a file that holds its connection lease until it is closed.
   private SmbFile open(String name, boolean repeatable, Work<File> work) throws DriverException {
     return links.open(
         name,
@@ -278,7 +277,7 @@ public final class SmbDriver implements StorageDriver {
     }
   }
 
-  /// Samba can flush a folder; a server that cannot says that it was asked for nonsense.
+  /// Samba can flush directories. Other servers reject the request, which is ignored.
   @Override
   public void flushDirectory(String directory) throws DriverException {
     ask(
@@ -320,7 +319,7 @@ public final class SmbDriver implements StorageDriver {
 
   @Override
   public void rewriteSmall(String name, byte[] content) throws DriverException {
-    // To open it for that is to empty it.
+    // Check first, because opening truncates the file.
     requireDistinct(name);
     var access = EnumSet.of(AccessMask.GENERIC_WRITE);
     try (var file =

@@ -17,14 +17,13 @@ import java.util.EnumSet;
 import java.util.Optional;
 import java.util.Set;
 
-/// What bears a name on an SMB server, as its folder lists it: many servers open `A` for `a`, which
-/// would be one file under two names.
+/// Enforces case-sensitive names on SMB servers, most of which would open `A` when given `a`.
 ///
-/// Everywhere `path` lies within the share, and `name` is the part of it below the root.
+/// In all methods `path` is relative to the share and `name` is relative to the origin root.
 final class SmbEntryLookup {
   private SmbEntryLookup() {}
 
-  /// What is listed in place of a name, if the server took that for another.
+  /// Returns the stored spelling if it differs from `name` in case.
   static Optional<String> listedAs(String name, FileAllInformation told) {
     var path = told.getNameInformation().replace('\\', '/');
     int from = path.length() - name.length();
@@ -32,7 +31,7 @@ final class SmbEntryLookup {
     return alike && !path.endsWith(name) ? Optional.of(path.substring(from)) : Optional.empty();
   }
 
-  /// Fails with [DriverError.NotFound] for a name that no folder lists.
+  /// Fails with [DriverError.NotFound] unless the stored spelling matches exactly.
   static FileAllInformation requireListed(String name, FileAllInformation told)
       throws DriverException {
     if (listedAs(name, told).isPresent()) {
@@ -41,13 +40,12 @@ final class SmbEntryLookup {
     return told;
   }
 
-  /// Fails with [DriverError.NotFound] for a name that no folder lists.
   static FileAllInformation look(DiskShare share, String path, String name) throws DriverException {
     return requireListed(name, share.getFileInformation(path));
   }
 
-  /// Fails with [DriverError.Alike] if the server would take a name, or one of the folders on the
-  /// way, for another that is there.
+  /// Fails with [DriverError.CaseConflict] if the name or an ancestor collides with an existing
+  /// entry.
   static void requireDistinct(DiskShare share, String path, String name) throws DriverException {
     try {
       var other = listedAs(name, share.getFileInformation(path));
@@ -70,7 +68,7 @@ final class SmbEntryLookup {
     SmbDirectoryLister.createDirectory(share, path);
   }
 
-  /// What is there already is opened by the name that is listed, and by no other.
+  /// Opens a file. With `FILE_OPEN` the stored spelling must match exactly.
   static File open(
       DiskShare share,
       String path,

@@ -7,7 +7,7 @@ import io.kintsugi.driver.DriverException;
 import java.io.IOException;
 import java.util.concurrent.TimeoutException;
 
-/// What an SMB server, or the way to it, meant.
+/// Maps NT status codes and SMB transport failures to [DriverError].
 final class SmbErrorMapper {
   private static final long MEDIA_WRITE_PROTECTED = 0xC00000A2L;
   private static final long QUOTA_EXCEEDED = 0xC0000044L;
@@ -75,7 +75,7 @@ final class SmbErrorMapper {
 
   private static String words(NtStatus status) {
     return switch (status) {
-      case STATUS_LOGON_FAILURE -> "the server refuses the user or the password";
+      case STATUS_LOGON_FAILURE -> "authentication failed; check the user name and password";
       case STATUS_BAD_NETWORK_NAME -> "the server has no such share";
       default -> status.name();
     };

@@ -17,8 +17,8 @@ import java.util.Deque;
 import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
 
-/// A file that is open on an SMB server. It stays with the connection that it was opened on: if
-/// that breaks, the file is lost, and is opened anew by who still needs it.
+/// An open SMB file, bound to the connection that opened it. If the connection fails, the caller
+/// must reopen the file.
 final class SmbFile implements StorageDriver.Opened {
   interface Work<T> {
     T call(File file) throws DriverException;
@@ -72,7 +72,7 @@ final class SmbFile implements StorageDriver.Opened {
     }
   }
 
-  /// Writes by position, with several messages on their way.
+  /// Pipelines positional writes.
   static final class Writer {
     private final SmbFile file;
     private final Deque<SmbRequestPipeline.Sent> sent = new ArrayDeque<>();
@@ -100,13 +100,12 @@ final class SmbFile implements StorageDriver.Opened {
       });
     }
 
-    /// Done when the server has flushed all that was written.
     void flush() throws DriverException {
       settle();
       file.flush();
     }
 
-    /// The server leaves the time alone from then on.
+    /// Once the time is set explicitly, the server stops updating it for this handle.
     void date(Instant modified) throws DriverException {
       settle();
       var keep = FileBasicInformation.DONT_SET;
@@ -126,7 +125,6 @@ final class SmbFile implements StorageDriver.Opened {
       });
     }
 
-    /// What was not waited for is not known to be there.
     void close() throws DriverException {
       try {
         if (file.lease.isTrusted()) {
@@ -218,7 +216,7 @@ final class SmbFile implements StorageDriver.Opened {
       return file.perform(_ -> file.packets.awaitRead(request));
     }
 
-    /// The library forgets an answer that nobody takes.
+    /// SMBJ discards unclaimed responses, so nothing needs draining.
     @Override
     public boolean drop(Future<SMB2ReadResponse> request) {
       return false;

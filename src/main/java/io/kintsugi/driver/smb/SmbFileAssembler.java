@@ -19,16 +19,16 @@ import java.util.EnumSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// A file on an SMB server that is put together beside its name; ranges of another go there by the
-/// server's own copying of chunks (FSCTL_SRV_COPYCHUNK).
+/// Assembles a temporary file on an SMB server and renames it over the target. Ranges are copied
+/// server-side with FSCTL_SRV_COPYCHUNK.
 final class SmbFileAssembler implements StorageDriver.Assembling {
   static final StorageDriver.Copying COPYING = new StorageDriver.Copying.Within(1, 1 << 20);
 
-  /// What the server's copying wants of the file that it writes to, and a change of its name.
+  /// COPYCHUNK needs read and write access to the target; renaming needs delete access.
   private static final Set<AccessMask> ACCESS =
       EnumSet.of(AccessMask.GENERIC_READ, AccessMask.GENERIC_WRITE, AccessMask.DELETE);
 
-  /// More is asked for in turns.
+  /// Longer ranges are split into several requests.
   private static final long COPY_BYTES = 16L << 20;
 
   private final SmbDriver driver;
@@ -78,7 +78,7 @@ final class SmbFileAssembler implements StorageDriver.Assembling {
     }
   }
 
-  /// On the same connection: no other knows both files.
+  /// Opens the base on the same connection, which the copy requires.
   private static File openBase(SmbDriver driver, SmbFile file, String base) throws DriverException {
     var access = EnumSet.of(AccessMask.GENERIC_READ);
     var path = driver.path(base);
@@ -96,7 +96,7 @@ final class SmbFileAssembler implements StorageDriver.Assembling {
   public void copy(long position, long lengthBytes) throws DriverException {
     var from = base;
     if (from == null) {
-      throw new DriverException(new DriverError.Io(name, "there is nothing to copy from"));
+      throw new DriverException(new DriverError.Io(name, "no base file to copy from"));
     }
     for (long done = 0; done < lengthBytes; ) {
       long at = position + done;
@@ -131,7 +131,7 @@ final class SmbFileAssembler implements StorageDriver.Assembling {
     writer.date(time);
   }
 
-  /// A server may settle the time of a file only when who wrote it closes it, so that comes first.
+  /// Closes the file first, because some servers finalize the modification time only on close.
   @Override
   public void publish() throws DriverException {
     flush();
@@ -143,7 +143,7 @@ final class SmbFileAssembler implements StorageDriver.Assembling {
     }
   }
 
-  /// To take the name changes nothing of the time, and whoever writes to it later does.
+  /// The rename preserves the modification time, so a different time means a later write.
   @Override
   public StorageDriver.@Nullable Entry published() throws DriverException {
     var told = modified == null ? null : driver.stat(name);

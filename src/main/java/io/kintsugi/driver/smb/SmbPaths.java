@@ -4,19 +4,19 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.support.PathValidator;
 
-/// What names look like to an SMB server.
+/// Validates driver names and converts them to SMB paths.
 final class SmbPaths {
   private static final String FORBIDDEN = "\\:*?\"<>|";
 
   private SmbPaths() {}
 
-  /// A path within the share. Refuses what the server would take for something else: a pattern, a
-  /// stream of a file, a name that it cuts the end off.
+  /// Rejects names that the server would reinterpret: wildcards, alternate data streams and
+  /// trailing dots or spaces.
   static String path(String root, String name) throws DriverException {
     PathValidator.require(name);
     for (var segment : name.split("/", -1)) {
       if (!isSayable(segment)) {
-        throw new DriverException(new DriverError.Unsayable(name, "SMB cannot say it"));
+        throw new DriverException(new DriverError.Unsayable(name, "not allowed by SMB"));
       }
     }
     var path = root.isEmpty() || name.isEmpty() ? root + name : root + "/" + name;

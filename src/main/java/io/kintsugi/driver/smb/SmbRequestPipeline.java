@@ -20,13 +20,13 @@ import java.time.Duration;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 
-/// Questions about the bytes of one open file, sent without waiting for the answers to earlier
-/// ones.
+/// Sends SMB reads and writes for one file without waiting for earlier responses, to hide network
+/// latency.
 final class SmbRequestPipeline {
-  /// Of one question: four credits.
+  /// The payload of one request, which costs four SMB credits.
   private static final int CHUNK_BYTES = 256 << 10;
 
-  /// On their way at once, of one file.
+  /// The maximum number of outstanding requests per file.
   static final int CHUNKS = 4;
 
   private final Session session;
@@ -37,7 +37,7 @@ final class SmbRequestPipeline {
   private final int writeBytes;
   private final long timeoutMillis;
 
-  /// @param timeout for one answer
+  /// @param timeout applies to each response
   SmbRequestPipeline(SmbConnection link, File file, Duration timeout) {
     var tree = link.share().getTreeConnect();
     var agreed = tree.getNegotiatedProtocol();
@@ -60,7 +60,7 @@ final class SmbRequestPipeline {
             dialect, file.getFileId(), session.getSessionId(), treeId, position, lengthBytes));
   }
 
-  /// Fewer bytes than were asked for may come in the middle of a file too, none only at its end.
+  /// Returns the data of a read. Short reads can occur anywhere; empty means end of file.
   ByteBuffer awaitRead(Future<SMB2ReadResponse> request) {
     var response = await(request);
     long status = response.getHeader().getStatusCode();
@@ -71,10 +71,9 @@ final class SmbRequestPipeline {
     return ByteBuffer.wrap(response.getData());
   }
 
-  /// Some bytes on their way into the file.
   record Sent(Future<SMB2WriteResponse> response, int lengthBytes) {}
 
-  /// Takes as many bytes from the buffer as the server lets go into one message.
+  /// Sends as much of the buffer as fits in one request.
   Sent sendWrite(long position, ByteBuffer bytes) {
     int length = Math.min(writeBytes, bytes.remaining());
     var piece = new Piece(bytes.slice(bytes.position(), length), position);
@@ -91,7 +90,7 @@ final class SmbRequestPipeline {
     var response = await(sent.response());
     requireDone(response, response.getHeader().getStatusCode());
     if (response.getBytesWritten() != sent.lengthBytes()) {
-      throw new SMBRuntimeException("the server took fewer bytes than it was sent");
+      throw new SMBRuntimeException("the server wrote fewer bytes than were sent");
     }
   }
 
@@ -113,7 +112,7 @@ final class SmbRequestPipeline {
     }
   }
 
-  /// Bytes for one message, which go into it as they are.
+  /// Copies a buffer directly into a write request.
   private static final class Piece extends ByteChunkProvider {
     private final ByteBuffer bytes;
 
@@ -129,7 +128,7 @@ final class SmbRequestPipeline {
 
     @Override
     public void prepareWrite(int maxBytes) {
-      // All of it is there.
+      // The data is already in memory.
     }
 
     @Override

@@ -10,8 +10,8 @@ import com.hierynomus.security.SecurityProvider;
 import com.hierynomus.security.bc.BCSecurityProvider;
 import com.hierynomus.security.jce.JceSecurityProvider;
 
-/// What SMB sessions sign and encrypt by: the JDK where it knows how and each byte goes through it,
-/// the library's own for the rest.
+/// Supplies SMBJ with hardware-accelerated JDK algorithms for bulk signing and encryption, and with
+/// Bouncy Castle for everything else.
 final class SmbSecurityProvider implements SecurityProvider {
   private static final String SIGNING = "AesCmac";
   private static final String GCM = "AES/GCM/NoPadding";

@@ -4,11 +4,11 @@ import io.kintsugi.core.Secret;
 import io.kintsugi.driver.support.ConnectionPoolSettings;
 import org.jspecify.annotations.Nullable;
 
-/// A folder of a share that an SMB 3 server offers.
+/// Settings for an [SmbDriver].
 ///
-/// @param root within the share; `""` for its top
+/// @param root the directory within the share; `""` for the whole share
 /// @param domain null for none
-/// @param encrypt refuse to speak in the clear even if the server would
+/// @param encrypt true to use encryption even if the server does not require it
 public record SmbSettings(
     String host,
     int port,

@@ -10,9 +10,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/// A socket that is closed if the other side takes nothing for too long. The operating system waits
-/// for ever, and the library meanwhile holds a lock that everybody needs who uses the connection,
-/// even to close it.
+/// A socket that closes itself when a write blocks for too long. Socket writes have no timeout, and
+/// during one SMBJ holds a lock that blocks all other use of the connection, including closing it.
 final class WriteTimeoutSocket extends Socket {
   private final Duration timeout;
 

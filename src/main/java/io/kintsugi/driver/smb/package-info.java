@@ -1,4 +1,4 @@
-/// Describe this package.
+/// The SMB 3 driver, built on SMBJ with pooled connections and pipelined I/O.
 @NullMarked
 package io.kintsugi.driver.smb;
 

@@ -4,7 +4,7 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import java.time.Duration;
 
-/// Waiting for others who are in the way for a moment: longer each time, but not for ever.
+/// Sleeps between retries with exponentially growing delays, up to an overall timeout.
 public final class BlockingBackoff {
   private static final long FIRST_MILLIS = 5;
   private static final long LONGEST_MILLIS = 200;
@@ -18,7 +18,7 @@ public final class BlockingBackoff {
     endNanos = System.nanoTime() + whole.toNanos();
   }
 
-  /// False if it is at its end.
+  /// Sleeps for the next delay, or returns false if the timeout has expired.
   public boolean pause() throws DriverException {
     if (System.nanoTime() >= endNanos) {
       return false;

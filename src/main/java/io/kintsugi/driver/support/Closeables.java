@@ -5,7 +5,7 @@ import java.io.IOException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Closing what nobody needs any more.
+/// Closes resources during cleanup, logging failures instead of throwing them.
 public final class Closeables {
   private static final Logger LOG = LoggerFactory.getLogger(Closeables.class);
 
@@ -15,7 +15,7 @@ public final class Closeables {
     try {
       thing.close();
     } catch (IOException | RuntimeException e) {
-      LOG.debug("not closed cleanly: {}", e.getClass().getSimpleName());
+      LOG.debug("Failed to close resource error={}", e.getClass().getSimpleName());
     }
   }
 }

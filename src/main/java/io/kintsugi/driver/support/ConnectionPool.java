@@ -10,16 +10,16 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
-/// The connections that one driver has to its server. Each may serve several users at a time, but
-/// as long as there is room for another one, each user gets one for himself.
+/// A thread-safe pool of one driver's connections. Each borrower gets its own connection until the
+/// limit is reached; after that, borrowers share the least used one.
 ///
-/// @param <C> a connection; closing it ends what is under way on it, and does not wait
+/// @param <C> a connection whose `close` aborts pending requests without blocking
 public final class ConnectionPool<C extends Closeable> {
   public interface Maker<C> {
     /// Connects within the deadline, or throws.
     C connect(Deadline deadline) throws DriverException;
 
-    /// Whether a connection can still be used, as far as can be told without asking the server.
+    /// Checks a connection without contacting the server.
     boolean isUsable(C connection);
   }
 
@@ -27,7 +27,7 @@ public final class ConnectionPool<C extends Closeable> {
     T call(C connection) throws DriverException;
   }
 
-  /// A connection in use, to be given back once.
+  /// A borrowed connection. Closing the lease returns it to the pool.
   public final class Lease implements AutoCloseable {
     private final Link link;
     private boolean returned;
@@ -40,13 +40,13 @@ public final class ConnectionPool<C extends Closeable> {
       return link.connection;
     }
 
-    /// Whether it had served before this lease.
+    /// Returns whether the connection has been leased more than once.
     boolean isUsed() {
       return link.leases > 1;
     }
 
-    /// Whether anything good may still come from this connection. One that was given up closes its
-    /// files by itself, and to ask a server for it that does not answer takes long each time.
+    /// Returns false if the connection is retired or dead. Callers then skip closing remote
+    /// handles, which would time out and which the disconnect releases anyway.
     public boolean isTrusted() {
       lock.lock();
       try {
@@ -56,8 +56,8 @@ public final class ConnectionPool<C extends Closeable> {
       }
     }
 
-    /// After a fault that says that nothing good comes from this connection any more. Nobody gets
-    /// it from now on; it is cut as soon as the others who use it are done.
+    /// Retires the connection after a transport failure. It is closed when its last borrower
+    /// returns it.
     public void discard() {
       lock.lock();
       try {
@@ -108,13 +108,13 @@ public final class ConnectionPool<C extends Closeable> {
   private final Condition changed = lock.newCondition();
   private final List<Link> links = new ArrayList<>();
 
-  /// Given up, but with users still.
+  /// Connections that get no new leases but still have borrowers.
   private final List<Link> leaving = new ArrayList<>();
 
   private int connecting;
   private boolean closed;
 
-  /// Until then no more connections are asked for than there are: the server refused one.
+  /// After a failed connection attempt, the pool does not grow until this time.
   private long crowdedUntilNanos = System.nanoTime();
 
   public ConnectionPool(ConnectionPoolSettings settings, Maker<C> maker) {
@@ -122,8 +122,8 @@ public final class ConnectionPool<C extends Closeable> {
     this.maker = maker;
   }
 
-  /// Runs work on a connection. What may be done twice is done once more on a new one if the first
-  /// had served before and turns out to be dead.
+  /// Runs an operation on a pooled connection. An idempotent operation is retried once if a reused
+  /// connection turns out to be dead.
   public <T> T run(String name, boolean repeatable, Work<C, T> work) throws DriverException {
     return open(
         name,
@@ -139,8 +139,7 @@ public final class ConnectionPool<C extends Closeable> {
     T open(ConnectionPool<C>.Lease lease) throws DriverException;
   }
 
-  /// Opens something that keeps its connection, and gives the lease back by itself. What may be
-  /// done twice is done once more as by [#run].
+  /// Opens a resource that takes ownership of the lease. Retries like [#run].
   public <T> T open(String name, boolean repeatable, Opening<C, T> opening) throws DriverException {
     var lease = lease(name);
     try {
@@ -175,8 +174,8 @@ public final class ConnectionPool<C extends Closeable> {
     return fault instanceof DriverError.Timeout || fault instanceof DriverError.Disconnected;
   }
 
-  /// A connection that served before is not trusted any more. Those in use stay: they may be well,
-  /// and would go on being open beside the new ones.
+  /// Retires idle connections, which are probably dead too, and acquires another. Busy ones are
+  /// kept: they may be healthy, and replacing them would exceed the limit.
   private Lease fresh(String name) throws DriverException {
     lock.lock();
     try {
@@ -193,7 +192,7 @@ public final class ConnectionPool<C extends Closeable> {
     return found != null ? found : connect(deadline);
   }
 
-  /// Null if the asker is to make a connection.
+  /// Returns null after reserving a slot in which the caller must open a connection.
   private @Nullable Lease find(Deadline deadline) throws DriverException {
     lock.lock();
     try {
@@ -225,8 +224,8 @@ public final class ConnectionPool<C extends Closeable> {
     return !links.isEmpty() && System.nanoTime() - crowdedUntilNanos < 0;
   }
 
-  /// Servers let no more than so many in, and some say it by not answering. Null if there is none
-  /// to share.
+  /// Falls back to an existing connection, or returns null. The server may have reached its
+  /// connection limit, which some signal by not responding.
   private @Nullable Lease share() {
     lock.lock();
     try {
@@ -252,7 +251,7 @@ public final class ConnectionPool<C extends Closeable> {
         throw e;
       }
       if (e.fault() instanceof DriverError.Timeout) {
-        // There is no time left for this one; the next know better.
+        // This caller's deadline has passed, but later callers will share immediately.
         shared.close();
         throw e;
       }
@@ -300,7 +299,7 @@ public final class ConnectionPool<C extends Closeable> {
     return least;
   }
 
-  /// Gives up what is dead or old.
+  /// Retires dead, idle and expired connections.
   private void prune() {
     long now = System.nanoTime();
     for (var link : List.copyOf(links)) {
@@ -311,13 +310,13 @@ public final class ConnectionPool<C extends Closeable> {
     }
   }
 
-  /// One that somebody uses is not: files stay open for days, and with each new connection in place
-  /// of such a one there would be more than the server may allow.
+  /// A busy connection never expires. Files can stay open for days, and replacing their connections
+  /// could exceed the server's limit.
   private boolean isOld(Link link) {
     return link.users == 0 && System.nanoTime() - link.bornNanos > settings.maxAge().toNanos();
   }
 
-  /// Under the lock.
+  /// The caller must hold the lock.
   private void forget(Link link) {
     if (!links.remove(link)) {
       return;
@@ -326,7 +325,7 @@ public final class ConnectionPool<C extends Closeable> {
     if (link.users > 0) {
       leaving.add(link);
       if (leaving.size() > settings.connections()) {
-        // Some keep files open for days; they are told that it is gone when they read on.
+        // Bound the retired connections. Their remaining borrowers fail on the next operation.
         Closeables.quietly(leaving.removeFirst().connection);
       }
     } else {
@@ -345,7 +344,7 @@ public final class ConnectionPool<C extends Closeable> {
     }
   }
 
-  /// How many connections there are just now.
+  /// Returns the number of active connections.
   public int size() {
     lock.lock();
     try {

@@ -2,12 +2,11 @@ package io.kintsugi.driver.support;
 
 import java.time.Duration;
 
-/// How connections to a server are kept.
+/// Limits and timeouts of a [ConnectionPool].
 ///
-/// @param connections at most so many at a time
-/// @param timeout of one exchange with the server, and of making a connection as a whole
-/// @param idle a connection that nobody used for so long is not used again
-/// @param maxAge one that is older is not used again
+/// @param timeout applies to each request and to the whole connection setup
+/// @param idleTimeout a connection unused for this long is not reused
+/// @param maxAge an older connection is retired once it has no borrowers
 public record ConnectionPoolSettings(
     int connections, Duration timeout, Duration idle, Duration maxAge) {
   public static final ConnectionPoolSettings USUAL =
@@ -20,12 +19,11 @@ public record ConnectionPoolSettings(
     }
     for (var time : new Duration[] {timeout, idle, maxAge}) {
       if (time.isNegative() || time.isZero()) {
-        throw new IllegalArgumentException("times must be positive: " + time);
+        throw new IllegalArgumentException("durations must be positive: " + time);
       }
     }
   }
 
-  /// The same with another time-out.
   public ConnectionPoolSettings within(Duration other) {
     return new ConnectionPoolSettings(connections, other, idle, maxAge);
   }

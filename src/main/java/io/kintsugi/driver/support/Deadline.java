@@ -4,13 +4,16 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import java.time.Duration;
 
-/// When nobody waits any more, though several steps share the time.
+/// A timeout shared by the steps of one driver operation.
+///
+/// @param name the path to report in the error
+/// @param endNanos the expiry time, in terms of [System#nanoTime]
 public record Deadline(String name, long endNanos) {
   static Deadline in(String name, Duration time) {
     return new Deadline(name, System.nanoTime() + time.toNanos());
   }
 
-  /// What is left; fails if nothing is.
+  /// Returns the remaining time, or fails with [DriverError.Timeout] if it has expired.
   public Duration left() throws DriverException {
     long nanos = endNanos - System.nanoTime();
     if (nanos <= 0) {

@@ -12,8 +12,8 @@ import java.nio.file.NotDirectoryException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What the operating system meant. The JDK hides the number of an error and keeps only the C
-/// library's words for most of them.
+/// Maps file system exceptions to [DriverError]. The JDK does not expose errno, so most errors must
+/// be recognized by their `strerror` text.
 public final class ErrnoMapper {
   public interface Work<T extends @Nullable Object> {
     T call() throws IOException, DriverException;
@@ -23,7 +23,7 @@ public final class ErrnoMapper {
     void call() throws IOException, DriverException;
   }
 
-  /// Of a mount whose server, or whose own process, went away.
+  /// Reported when a mount's server or FUSE process is gone.
   private static final List<String> LOST =
       List.of(
           "Transport endpoint is not connected",

@@ -11,16 +11,16 @@ import java.util.PriorityQueue;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/// A page made from names that come in no order: keeps the first `limit` after a key and forgets
-/// the rest, so a folder of any size takes the memory of one page.
+/// Builds one sorted page from unordered directory entries. It keeps only the first `limit` names
+/// after the cursor, so memory use does not depend on the directory's size.
 ///
-/// Whether a name is a folder's may cost a question to the place, so it is asked only where the
-/// order hangs on it.
+/// Testing whether an entry is a directory may need I/O, so it is done only when the order depends
+/// on it.
 ///
-/// @param <T> what stands for a name until the page is made
+/// @param <T> the backend's representation of an entry
 public final class ListingPageBuilder<T> {
   public interface Making<T> {
-    /// Null if it is gone meanwhile.
+    /// Returns null if the entry was concurrently deleted.
     @Nullable Entry of(T item) throws DriverException;
   }
 
@@ -66,15 +66,15 @@ public final class ListingPageBuilder<T> {
   private final int limit;
   private final Predicate<T> directories;
 
-  /// The last one first, to be the one that goes.
+  /// A max-heap, so that the greatest name is evicted first.
   private final PriorityQueue<Candidate> kept = new PriorityQueue<>(Collections.reverseOrder());
 
   private boolean more;
 
-  /// @param after the key that the first one comes after
+  /// @param after the key to start after
   public ListingPageBuilder(String after, int limit, Predicate<T> directories) {
     if (limit < 1) {
-      throw new IllegalArgumentException("a page has room for one entry at least: " + limit);
+      throw new IllegalArgumentException("Page limit must be positive: " + limit);
     }
     boolean directory = after.endsWith("/");
     var name = directory ? after.substring(0, after.length() - 1) : after;

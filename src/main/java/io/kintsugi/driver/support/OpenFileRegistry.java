@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
-/// What a driver has open, so that all of it can be closed at once by another thread.
+/// Tracks a driver's open resources so that closing the driver, from any thread, closes them all.
 public final class OpenFileRegistry {
   private final Set<Closeable> open = ConcurrentHashMap.newKeySet();
   private volatile boolean closed;
@@ -32,7 +32,7 @@ public final class OpenFileRegistry {
     ErrnoMapper.perform(name, file::close);
   }
 
-  /// Forgets what closed by itself.
+  /// Unregisters a resource without closing it.
   public void remove(Closeable file) {
     open.remove(file);
   }

@@ -3,11 +3,11 @@ package io.kintsugi.driver.support;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 
-/// What may stand in a name.
+/// Validates and splits the relative paths that drivers accept.
 public final class PathValidator {
   private PathValidator() {}
 
-  /// Refuses what could lead out of the root, or mean the same as another name.
+  /// Rejects paths that could escape the root or alias another path.
   public static void require(String name) throws DriverException {
     if (name.isEmpty()) {
       return;
@@ -17,12 +17,12 @@ public final class PathValidator {
           || segment.equals(".")
           || segment.equals("..")
           || segment.indexOf('\0') >= 0) {
-        throw new DriverException(new DriverError.Io(name, "not a name within the root"));
+        throw new DriverException(new DriverError.Io(name, "not a valid path within the root"));
       }
     }
   }
 
-  /// The folder of a name; `""` if it lies in the root.
+  /// Returns the parent directory; `""` for a top-level name.
   public static String directory(String name) {
     return name.substring(0, Math.max(0, name.lastIndexOf('/')));
   }

@@ -8,31 +8,28 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
-/// Reads a file on a server in pieces, several of which are on their way at once. Where the reader
-/// said what he will read, pieces go on coming while he is busy with what he has.
+/// Reads a remote file with several chunk requests in flight. After a sequential-read hint it also
+/// keeps prefetching between reads.
 ///
-/// @param <Q> a question that was sent and not answered yet
+/// @param <Q> the handle of a pending read request
 public final class ReadAheadBuffer<Q> {
-  /// Readings that run ahead at a time, of one driver; others ask for no more than is read just
-  /// now.
+  /// The maximum number of prefetching readers per driver. Others request only what they read.
   public static final int RUNS = 16;
 
-  /// Of one file open on a server.
+  /// Asynchronous reads of one remote file.
   public interface Server<Q> {
     Q ask(long position, int lengthBytes) throws DriverException;
 
-    /// What it answers, from that position on: fewer bytes than were asked for may come in the
-    /// middle of a file too, none only at its end.
+    /// Returns the data of a read. Short reads can occur anywhere; empty means end of file.
     ByteBuffer answer(Q request) throws DriverException;
 
-    /// Nobody wants the answer any more.
+    /// Discards the response to a pending read.
     ///
-    /// @return false if nothing need be said of others either
+    /// @return false if the remaining requests need not be discarded
     boolean drop(Q request);
   }
 
-  /// @param pieceBytes of one question at most
-  /// @param pieces on their way at once
+  /// The size and number of concurrent requests.
   public record Window(int pieceBytes, int pieces) {}
 
   private record Wish(long from, long to) {}
@@ -46,15 +43,15 @@ public final class ReadAheadBuffer<Q> {
   private @Nullable Run run;
   private @Nullable Wish request;
 
-  /// @param runs one for each reading that may run ahead, shared by all files of a driver
+  /// @param permits limits the prefetching readers across all files of a driver
   public ReadAheadBuffer(Server<Q> server, Window window, Semaphore runs) {
     this.server = server;
     this.window = window;
     this.runs = runs;
   }
 
-  /// All that lies between two positions will be read soon, in order. Does not wait: nothing is
-  /// asked for before the first of it is read.
+  /// Hints that `[from, to)` will be read in order. Does not block; prefetching starts with the
+  /// first read.
   public void expect(long from, long to) {
     if (!lock.tryLock()) {
       return;
@@ -72,7 +69,7 @@ public final class ReadAheadBuffer<Q> {
     }
   }
 
-  /// Takes up what was said while other pieces were on their way.
+  /// Applies a hint that arrived while another stream was active.
   private @Nullable Run current() {
     var next = request;
     if (next != null) {
@@ -85,7 +82,7 @@ public final class ReadAheadBuffer<Q> {
     return run;
   }
 
-  /// Fills the buffer; fewer bytes mean that the file ends there.
+  /// Fills the buffer. A short read means end of file.
   public int read(ByteBuffer target, long position) throws DriverException {
     if (lock.tryLock()) {
       try {
@@ -121,7 +118,7 @@ public final class ReadAheadBuffer<Q> {
     }
   }
 
-  /// Lets go of what was asked for and not read.
+  /// Discards prefetched data and releases the permit.
   public void close() {
     lock.lock();
     try {
@@ -140,17 +137,15 @@ public final class ReadAheadBuffer<Q> {
     }
   }
 
-  /// Pieces that follow each other.
+  /// A pipelined sequential read of one range.
   private final class Run {
     private final Deque<Piece<Q>> asked = new ArrayDeque<>();
 
-    /// Answered, and not given out yet.
+    /// Data received but not yet returned.
     private ByteBuffer rest = ByteBuffer.allocate(0);
 
-    /// What is given out next.
     private long at;
 
-    /// What is asked for next.
     private long next;
 
     private long end;
@@ -203,7 +198,7 @@ public final class ReadAheadBuffer<Q> {
         return server.answer(request);
       } catch (DriverException e) {
         if (ConnectionPool.isBroken(e.fault())) {
-          // The others will not be answered either.
+          // The remaining requests will get no response either.
           asked.clear();
         }
         throw e;

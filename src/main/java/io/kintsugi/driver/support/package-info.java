@@ -1,4 +1,5 @@
-/// Describe this package.
+/// Building blocks shared by the drivers: connection pooling, read-ahead, paging, path validation
+/// and error mapping.
 @NullMarked
 package io.kintsugi.driver.support;
 

@@ -20,13 +20,13 @@ import java.nio.file.Files;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// What one walk saw, in the order of the walk, in a file without a name.
+/// The sorted result of one directory walk, stored in an unlinked temporary file.
 final class DirectorySnapshot implements AutoCloseable {
   private static final int BUFFER_BYTES = 64 << 10;
 
-  /// What tells one content of a name from another.
+  /// A path and the metadata used to detect its modification.
   ///
-  /// @param cursor ends in `/` if it is a folder
+  /// @param cursor ends in `/` for a directory
   private record Seen(String cursor, long sizeBytes, String version) {
     boolean isDirectory() {
       return cursor.endsWith("/");
@@ -61,11 +61,10 @@ final class DirectorySnapshot implements AutoCloseable {
     boolean directory = entry.kind() == Kind.FOLDER;
     out.writeUTF(found.cursor());
     out.writeLong(entry.sizeBytes());
-    // The time of a folder changes with its names, of which each is told by itself.
+    // Ignore a directory's time: it changes with its entries, which are reported individually.
     out.writeUTF(directory ? "" : entry.modified() + "#" + entry.tag());
   }
 
-  /// Nothing more was seen.
   void end() throws IOException {
     out.flush();
   }
@@ -75,7 +74,7 @@ final class DirectorySnapshot implements AutoCloseable {
     channel.close();
   }
 
-  /// Tells what differs between two walks.
+  /// Merges two snapshots and reports their differences.
   static void compare(
       DirectorySnapshot before, DirectorySnapshot now, Told what, Consumer<Change> listener)
       throws IOException {
@@ -102,7 +101,6 @@ final class DirectorySnapshot implements AutoCloseable {
     return Utf8NameOrder.INSTANCE.compare(old.cursor(), found.cursor());
   }
 
-  /// The rows of a file from its beginning on.
   private static final class Rows {
     private final DataInputStream in;
 

@@ -7,22 +7,22 @@ import io.kintsugi.driver.StorageDriver.Watching;
 import java.time.Duration;
 import java.util.function.Consumer;
 
-/// Ways to hear of changes that others make.
+/// Starts a directory watch, using native notifications where the driver has them and polling
+/// otherwise.
 public final class DirectoryWatchers {
-  /// What is told where the place is looked at again and again.
+  /// Which changes a polling watch reports.
   public enum Told {
     ALL,
-    /// Nothing of a name that nothing bore at the look before.
+    /// Only modifications and deletions of paths seen by the previous poll.
     OF_KNOWN_NAMES
   }
 
   private DirectoryWatchers() {}
 
-  /// Watches a folder of any place: by what it tells itself, or else by looking again and again.
-  /// Where it is looked for, what vanishes and comes back between two looks is not told, and a
-  /// folder that vanished is told with all that was in it.
+  /// Watches a directory recursively. Polling misses changes that are undone between polls, and
+  /// reports a deleted directory together with all its contents.
   ///
-  /// @param interval how long it rests between two looks
+  /// @param interval the pause between polls
   public static Watching begin(
       StorageDriver driver,
       String directory,

@@ -27,10 +27,10 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Consumer;
 
-/// Tells what the kernel tells of a folder and all folders below it, by one thread of its own.
+/// Watches a local directory tree with a [WatchService] on a dedicated thread.
 ///
-/// A folder that appears is watched first and then looked through, so what was made in it before it
-/// was watched is told too; some of it twice.
+/// A new directory is registered first and then listed, so files created before the registration
+/// are reported too, possibly twice.
 public final class LocalDirectoryWatcher implements StorageDriver.Watching, Closeable {
   private static final long JOIN_MILLIS = 5_000;
 
@@ -40,8 +40,8 @@ public final class LocalDirectoryWatcher implements StorageDriver.Watching, Clos
   private final Consumer<Change> listener;
   private final OpenFileRegistry files;
 
-  /// Where a key's folder lies now; a folder that was moved keeps its key. Of the watch's thread,
-  /// and of the one that began it before.
+  /// The current path of each key; a moved directory keeps its key. Confined to the watch thread
+  /// after startup.
   private final Map<WatchKey, Path> directories = new HashMap<>();
 
   private final Thread thread;
@@ -61,7 +61,7 @@ public final class LocalDirectoryWatcher implements StorageDriver.Watching, Clos
     thread = Thread.ofPlatform().daemon().name("watch-" + top.getFileName()).unstarted(this::run);
   }
 
-  /// Watches before it returns.
+  /// Registers the whole tree before returning.
   public static LocalDirectoryWatcher begin(
       Path top, String name, Consumer<Change> listener, OpenFileRegistry files) throws IOException {
     var service = top.getFileSystem().newWatchService();
@@ -84,7 +84,7 @@ public final class LocalDirectoryWatcher implements StorageDriver.Watching, Clos
       directories.put(
           directory.register(service, ENTRY_CREATE, ENTRY_MODIFY, ENTRY_DELETE), directory);
     } catch (NoSuchFileException | NotDirectoryException e) {
-      // Gone already; that is told by the folder above.
+      // Already deleted. The parent's watch reports that.
       return;
     }
     try (var entries = Files.newDirectoryStream(directory)) {
@@ -127,7 +127,7 @@ public final class LocalDirectoryWatcher implements StorageDriver.Watching, Clos
         }
       }
     } catch (ClosedWatchServiceException e) {
-      // Closed by who wanted to know, or with the driver.
+      // The watch or the driver was closed.
       return;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -139,7 +139,7 @@ public final class LocalDirectoryWatcher implements StorageDriver.Watching, Clos
 
   private void handle(Path directory, WatchEvent<?> event) throws IOException {
     if (event.kind().equals(OVERFLOW)) {
-      // Folders may have appeared unseen, so all are watched anew before it is told.
+      // The lost events may include new directories, so register again before reporting.
       register(directory, false);
       tell(new Change.Overflowed(relative(directory)));
       return;
@@ -158,7 +158,7 @@ public final class LocalDirectoryWatcher implements StorageDriver.Watching, Clos
     }
   }
 
-  /// A folder that was moved away is not told of any more, unless it turned up elsewhere already.
+  /// Stops watching a deleted or moved subtree, unless it was already registered under a new path.
   private void forget(Path gone) {
     directories
         .entrySet()

@@ -16,19 +16,18 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Tells what changed in a folder of a place that does not tell by itself: walks through it now and
-/// then, by one thread of its own, and compares names, sizes, times and tags with the walk before.
+/// Detects changes on backends without notifications. A dedicated thread periodically walks the
+/// directory and compares names, sizes, times and tags with the previous walk.
 ///
-/// What it saw lies in files of this machine's temporary folder that bear no name, so memory is
-/// that of one page, and nothing of it outlives the process. A walk that meets a fault goes on
-/// where it stood; until it has come to its end nothing is told of it. So an outage ends no watch:
-/// what changed meanwhile is told after it.
+/// Snapshots are stored in unlinked temporary files, so memory use is bounded and nothing outlives
+/// the process. Changes are reported only after a complete walk. A failed walk is resumed or
+/// restarted, so an outage delays events but does not end the watch.
 final class PollingDirectoryWatcher implements StorageDriver.Watching {
   private static final Logger LOG = LoggerFactory.getLogger(PollingDirectoryWatcher.class);
   private static final int BATCH = 4096;
   private static final long JOIN_MILLIS = 5_000;
 
-  /// @param interval rests so long between two walks
+  /// @param interval the pause between walks
   record Manner(Duration interval, Told told) {}
 
   private final StorageDriver driver;
@@ -40,7 +39,7 @@ final class PollingDirectoryWatcher implements StorageDriver.Watching {
   private final Condition ended = lock.newCondition();
   private volatile boolean closed;
 
-  /// Of the watch's thread, as is what follows.
+  /// This and the following fields are confined to the watch thread.
   private @Nullable DirectorySnapshot before;
 
   private @Nullable DirectorySnapshot growing;
@@ -55,7 +54,7 @@ final class PollingDirectoryWatcher implements StorageDriver.Watching {
     thread = Thread.ofPlatform().daemon().name("watch-" + directory).unstarted(this::run);
   }
 
-  /// The first walk only learns what is there; what changes before it has passed is not told.
+  /// Starts polling. The first walk only records a baseline and reports nothing.
   static PollingDirectoryWatcher begin(
       StorageDriver driver, String directory, Manner manner, Consumer<Change> listener) {
     var watch = new PollingDirectoryWatcher(driver, directory, manner, listener);
@@ -69,7 +68,7 @@ final class PollingDirectoryWatcher implements StorageDriver.Watching {
         try {
           look();
         } catch (DriverException e) {
-          LOG.debug("folder={} not walked to its end: {}", directory, e.fault().text());
+          LOG.debug("Directory poll failed directory={} error={}", directory, e.fault().text());
           if (!isTemporary(e.fault())) {
             forget();
           }
@@ -79,7 +78,7 @@ final class PollingDirectoryWatcher implements StorageDriver.Watching {
     } catch (IOException e) {
       if (!closed) {
         listener.accept(
-            new Change.Ended(new DriverError.Io(directory, "no room to note what was seen")));
+            new Change.Ended(new DriverError.Io(directory, "cannot store the directory snapshot in the temporary directory")));
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -89,7 +88,6 @@ final class PollingDirectoryWatcher implements StorageDriver.Watching {
     }
   }
 
-  /// Whether the walk may go on from where it stood.
   private static boolean isTemporary(DriverError fault) {
     return fault instanceof DriverError.Timeout
         || fault instanceof DriverError.Throttled
@@ -173,7 +171,7 @@ final class PollingDirectoryWatcher implements StorageDriver.Watching {
     }
     try {
       if (!thread.join(Duration.ofMillis(JOIN_MILLIS))) {
-        // It waits for a place that does not answer.
+        // The thread is blocked on an unresponsive backend.
         thread.interrupt();
         thread.join(JOIN_MILLIS);
       }

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Detects external changes to directories, through native notifications or polling.
 @NullMarked
 package io.kintsugi.driver.watch;
 

@@ -5,20 +5,18 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
 
-/// The names under which copies are shown that differ from the one that has the key itself: `<key>
-/// (from <origin>)`. A file that really bears such a name goes first, and the copy is shown with as
-/// much again behind it.
+/// Builds and parses the `<key> (from <origin>)` aliases under which conflicting replicas are
+/// listed. If a real file already has that name, the suffix is repeated until the alias is unique.
 @Pure
 public final class ConflictAliases {
   private static final String FROM = " (from ";
   private static final String END = ")";
 
-  /// A key has no more stems that are looked at.
   private static final int STEMS_MAX = 8;
 
   private ConflictAliases() {}
 
-  /// @param taken whether a file really bears this key, or another copy is shown under it
+  /// @param taken tests whether a file or another alias already uses a key
   static String of(String key, String originId, Predicate<String> taken) {
     var alias = key;
     do {
@@ -27,7 +25,7 @@ public final class ConflictAliases {
     return alias;
   }
 
-  /// Every key that this one could be an alias of, longest first.
+  /// Returns the keys that `alias` could have been derived from, longest first.
   public static List<String> stems(String alias) {
     var stems = new ArrayList<String>();
     var rest = alias;
@@ -42,8 +40,8 @@ public final class ConflictAliases {
     return stems;
   }
 
-  /// Keys before this place in a listing whose aliases may come behind it: an alias goes on with a
-  /// space, so in between lies only what goes on with a space or less.
+  /// Returns the keys up to a listing position whose aliases may sort after it. The alias suffix
+  /// starts with a space, so only prefixes followed by a space or a lower character qualify.
   static List<String> before(String place) {
     var keys = new ArrayList<String>();
     keys.add(place);

@@ -11,33 +11,32 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// One content that a key has, and how every copy of the key stands to it.
+/// One distinct content of a key, and how each replica of the key compares to it.
 ///
-/// @param lead the copy that stands for it
-/// @param copies all there are, the lead first
+/// @param primary the replica that defines the content
+/// @param copies all replicas, starting with the primary
 @Pure
 public record FileContentVersion(FileReplica lead, List<Related> copies) {
   public static final String PRIORITY = "priority";
   public static final String NEWEST = "newest";
   public static final String KEEP_BOTH = "keep_both";
 
-  /// So much of a hash tells contents apart. It is not as long as an MD5, for which clients would
-  /// take it.
+  /// Deliberately not 32 digits, which S3 clients would interpret as an MD5.
   private static final int ETAG_DIGITS = 40;
 
   private static final Comparator<FileReplica> PREFERRED =
       Comparator.<FileReplica>comparingInt(seen -> seen.source().priority())
           .thenComparingInt(FileReplica::order);
 
-  /// A copy, in one of the words of [Copy#relation].
+  /// A replica and its [Copy#relation] to the primary.
   public record Related(FileReplica seen, String relation) {}
 
   public FileContentVersion {
     copies = List.copyOf(copies);
   }
 
-  /// What a key shows, the content that goes first at the beginning; empty if there is no copy. The
-  /// others are there only where both are to be kept.
+  /// Applies the conflict policy. Returns the winning version first, followed by the conflicting
+  /// versions if the policy is `keep_both`. Returns an empty list if there are no replicas.
   public static List<FileContentVersion> of(List<FileReplica> seen, String conflicts) {
     var versions = new ArrayList<FileContentVersion>();
     var rest = new ArrayList<>(seen);
@@ -66,8 +65,8 @@ public record FileContentVersion(FileReplica lead, List<Related> copies) {
         : PREFERRED;
   }
 
-  /// A rotten copy stands for the rest only if there is no other. One that is in doubt gives way to
-  /// one that surely has the bytes it should have.
+  /// Picks the first intact replica, or a corrupt one if there is no other. A replica whose tag
+  /// changed since it was hashed loses to one that is known to have its expected content.
   private static @Nullable FileReplica first(List<FileReplica> ordered) {
     if (ordered.isEmpty()) {
       return null;
@@ -105,12 +104,12 @@ public record FileContentVersion(FileReplica lead, List<Related> copies) {
     return one.equals(other) ? Copy.SAME : Copy.DIFFERS;
   }
 
-  /// The same with another of its copies in front.
   public FileContentVersion ledBy(FileReplica other) {
     return of(other, copies.stream().map(Related::seen).toList());
   }
 
-  /// Copies that have this content for certain, or, if `certain` is not asked for, those that may.
+  /// Returns the replicas known to have this content if `verified`, otherwise those that match only
+  /// by size.
   public List<FileReplica> copies(boolean certain) {
     return copies.stream()
         .filter(copy ->
@@ -135,7 +134,8 @@ public record FileContentVersion(FileReplica lead, List<Related> copies) {
     return "%x-%x-%x".formatted(stamp.sizeBytes(), modified.getEpochSecond(), modified.getNano());
   }
 
-  /// An entry as which a copy stands for itself, unless it is known to be what the entry is.
+  /// Returns the entry to report when `copy` is served. An unverified replica gets its own
+  /// fingerprint and ETag, because its content may differ.
   static Entry ledBy(Entry entry, Copy copy) {
     return copy.relation().equals(Copy.UNVERIFIED)
         ? new Entry(

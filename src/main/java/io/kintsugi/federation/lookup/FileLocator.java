@@ -23,23 +23,24 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// Finds a key on all origins of a tree at once.
+/// Looks up a key on all sources of a tree in parallel, then applies pending write intents and the
+/// conflict policy to the replicas found.
 public final class FileLocator {
-  /// An origin that has not told by then is not waited for.
   private static final long TIMEOUT_MILLIS = 5_000;
 
   private static final String ORIGINS = "origins";
 
-  /// All copies of a key as they lie there.
+  /// The replicas of a key as stored on the origins.
   ///
-  /// @param deed what was done to the key last and has not reached each of them; null: nothing
+  /// @param unreachable the failure reason of each origin that did not respond, by origin id
+  /// @param intent the latest write or delete if it has not reached every origin, otherwise null
   public record Copies(List<FileReplica> seen, Map<String, String> silent, @Nullable Deed deed) {
     public WriteIntentOverlay covering() {
       return WriteIntentOverlay.of(deed, seen, silent.keySet());
     }
   }
 
-  /// What a key shows.
+  /// The version that a key or conflict alias resolves to.
   public record Found(
       String key, FileContentVersion version, Entry entry, Map<String, String> silent) {
     FoundEntry told() {
@@ -70,7 +71,8 @@ public final class FileLocator {
     return silent.entrySet().stream().map(one -> new Silent(one.getKey(), one.getValue())).toList();
   }
 
-  /// Fails with NOT_FOUND only if every origin said so.
+  /// Fails with NOT_FOUND if the key is known to be absent from every origin, and with UNAVAILABLE
+  /// if an unreachable origin might have it.
   public Future<Found> find(Tree tree, String key) {
     return versions(tree, key)
         .compose(shown -> {
@@ -85,7 +87,6 @@ public final class FileLocator {
         });
   }
 
-  /// What a key shows, and who did not tell.
   public record Shown(List<FileContentVersion> versions, Map<String, String> silent) {}
 
   Future<Shown> versions(Tree tree, String key) {
@@ -96,7 +97,7 @@ public final class FileLocator {
         .map(copies -> {
           var covering = copies.covering();
           if (covering.inDoubt()) {
-            throw unknown(tree, "whether " + key + " was written is unknown", copies.silent());
+            throw unknown(tree, "Cannot determine whether the last write of " + key + " completed", copies.silent());
           }
           hasher.want(covering.shown());
           return shown(tree, copies, covering);
@@ -111,7 +112,7 @@ public final class FileLocator {
     return new Shown(FileContentVersion.of(covering.shown(), tree.conflicts()), silent);
   }
 
-  /// A copy that is shown under another name because it differs.
+  /// Resolves a conflict alias by trying each key it could have been derived from.
   private Future<Found> alias(
       Tree tree, String alias, List<String> stems, Map<String, String> silent) {
     if (stems.isEmpty()) {
@@ -134,14 +135,13 @@ public final class FileLocator {
         });
   }
 
-  /// What was done to these keys and has not reached every origin.
   Future<Map<String, Deed>> deeds(Tree tree, List<String> keys) {
     return deeds.of(tree, keys);
   }
 
-  /// All of them, those too that are not shown.
+  /// Returns all replicas, including stale ones that a write intent hides.
   public Future<Copies> copies(Tree tree, String key) {
-    // Asked for first: what was done since then is met on the origins.
+    // Read the intent first, so that any later change is observed on the origins.
     return deeds.of(tree, key).compose(deed -> copies(tree, key, deed));
   }
 
@@ -193,11 +193,11 @@ public final class FileLocator {
   private static KintsugiException absent(Tree tree, String key, Map<String, String> silent) {
     return silent.isEmpty()
         ? KintsugiException.of(
-            FailureCode.NOT_FOUND, "no " + key + " in " + tree.name(), "what", "key")
-        : unknown(tree, "whether " + key + " is in " + tree.name() + " is unknown", silent);
+            FailureCode.NOT_FOUND, "Key " + key + " not found in bucket " + tree.name(), "what", "key")
+        : unknown(tree, "Cannot determine whether " + key + " exists in bucket " + tree.name(), silent);
   }
 
-  /// Who did not tell, if that is why it failed; else nobody.
+  /// Extracts the origins from an [#originsUnavailable] failure. Empty for other failures.
   static List<Silent> silent(Tree tree, KintsugiException failure) {
     if (!failure.is(FailureCode.UNAVAILABLE) || !ORIGINS.equals(failure.detail("what"))) {
       return List.of();
@@ -210,7 +210,7 @@ public final class FileLocator {
         .toList();
   }
 
-  /// Nobody can know, and why of each.
+  /// Builds an UNAVAILABLE failure with one detail per unreachable origin.
   public static KintsugiException unknown(Tree tree, String what, Map<String, String> silent) {
     var reasons = new ArrayList<String>();
     silent.forEach((origin, reason) -> reasons.add(origin + ": " + reason));

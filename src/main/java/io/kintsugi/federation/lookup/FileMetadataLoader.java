@@ -17,7 +17,7 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Brings what was found on origins together with what the catalog knows of it.
+/// Joins files found on origins with the hashes and corruption flags recorded in the catalog.
 public final class FileMetadataLoader {
   private static final Logger LOG = LoggerFactory.getLogger(FileMetadataLoader.class);
 
@@ -29,8 +29,8 @@ public final class FileMetadataLoader {
     this.rots = rots;
   }
 
-  /// What a group of items is, each in its order. A catalog that does not answer makes no hash
-  /// known, and nothing unreadable; but what is known to be rotten stays so.
+  /// Returns the replicas of each group, preserving order. If the catalog is unavailable, replicas
+  /// have no hash but stay readable, except those that this node knows to be corrupt.
   public Future<List<List<FileReplica>>> of(Tree tree, List<List<SourceListEntry>> groups) {
     var names = new ArrayList<FileName>();
     for (var group : groups) {
@@ -48,7 +48,7 @@ public final class FileMetadataLoader {
         })
         .recover(cause -> {
           LOG.debug(
-              "what is known of files was not read: {}", KintsugiException.from(cause).text());
+              "Failed to load file records: error={}", KintsugiException.from(cause).text());
           return Future.succeededFuture(withRot(new HashMap<>(), names, false));
         })
         .map(known -> groups.stream().map(group -> seen(tree, group, known)).toList());

@@ -8,31 +8,31 @@ import java.time.Instant;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// A copy of a key as it lies on an origin now, with what was read of it before.
+/// One replica of a key: the file's current fingerprint on an origin and its catalog record.
 ///
-/// @param order of its source among those of the tree
+/// @param sourceIndex the position of the source in the tree definition
+/// @param record the result of the last hashing, which may describe an older file; null if none
 @Pure
 public record FileReplica(
     Source source, int order, String path, FileStamp stamp, @Nullable FileRecord record) {
-  /// Whether the record is of this very state of the file, as far as size and time tell.
   private boolean isRecorded() {
     return record != null
         && record.stamp().sizeBytes() == stamp.sizeBytes()
         && record.stamp().modified().equals(stamp.modified());
   }
 
-  /// Other bytes were found under the same size and time.
+  /// Returns whether the content changed while size and modification time did not.
   public boolean isRotten() {
     return isRecorded() && record != null && record.rotSha256() != null;
   }
 
-  /// The hash that its bytes should have, as far as size and time tell; null: nobody knows.
+  /// Returns the recorded hash if size and modification time still match, otherwise null.
   public @Nullable String expected() {
     return record != null && isRecorded() ? record.sha256() : null;
   }
 
-  /// The hash that its bytes should have, where somebody may have written to them and hidden it:
-  /// size and time are as they were, but not its tag. Null otherwise.
+  /// Returns the recorded hash if only the tag changed, which suggests a write that preserved size
+  /// and modification time. Otherwise returns null.
   @Nullable String doubtful() {
     return record != null
             && isRecorded()
@@ -42,7 +42,7 @@ public record FileReplica(
         : null;
   }
 
-  /// Of its bytes; null if nobody has read them since anybody can have written to them.
+  /// Returns the content hash, or null if the file is corrupt or may have changed since hashing.
   public @Nullable String sha256() {
     return record != null
             && isRecorded()
@@ -52,16 +52,17 @@ public record FileReplica(
         : null;
   }
 
-  /// The time that what replaces this is to bear, brought from another copy: that copy's own, so
-  /// that what is brought late is no newer than what it is a copy of. Null where that would tell
-  /// nothing, or lie: other bytes under the same size and time would be taken for rot.
+  /// Returns the modification time to set when this replica is overwritten from `donor`.
+  ///
+  /// The donor's time is used so that a late copy does not appear newer than its source. Returns
+  /// null (use the current time) if the donor has none, or if the new content would have the old
+  /// size and time and therefore be mistaken for corruption.
   public @Nullable Instant timeBy(FileReplica donor) {
     var time = donor.stamp().modified();
     boolean same = stamp.sizeBytes() == donor.stamp().sizeBytes() && stamp.modified().equals(time);
     return (same && !isRotten()) || !time.isAfter(Instant.EPOCH) ? null : time;
   }
 
-  /// Whether reading it would tell anything new.
   public boolean wantsReading() {
     return sha256() == null
         && !(isRotten() && record != null && Objects.equals(record.stamp().tag(), stamp.tag()));

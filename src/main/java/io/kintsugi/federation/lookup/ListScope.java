@@ -6,11 +6,10 @@ import io.kintsugi.core.Pure;
 import io.kintsugi.federation.registry.TreePathMapper;
 import org.jspecify.annotations.Nullable;
 
-/// Which part of a tree is listed, and how: only what is right in one folder, where the delimiter
-/// is that of folders, else everything below it.
+/// Translates an S3-style list request into a directory listing. With the delimiter `/` only one
+/// directory is listed; otherwise the listing is recursive.
 ///
-/// @param directory ends in `/`, or is empty; every key that is wanted begins with it
-/// @param deep folders are gone into
+/// @param directory the directory that contains all matching keys; empty or ending in `/`
 @Pure
 public record ListScope(
     String directory,
@@ -25,20 +24,19 @@ public record ListScope(
     return new ListScope(directory, prefix, delimiter, request.after(), !"/".equals(delimiter));
   }
 
-  /// Nothing can be below a folder that has a name which none can have.
   boolean isPossible() {
     return directory.isEmpty()
         || TreePathMapper.isPossible(directory.substring(0, directory.length() - 1));
   }
 
-  /// The folder on an origin, without a `/` at its end.
+  /// Returns the directory's path on the source's origin, without a trailing slash.
   String directoryOn(Source source) {
     var path = TreePathMapper.of(source, directory);
     return path.endsWith("/") ? path.substring(0, path.length() - 1) : path;
   }
 
-  /// Behind which name within the folder a listing begins, perhaps a little early; null: nothing
-  /// can come.
+  /// Returns the relative name after which to start listing, or null if no key can match. The
+  /// position may be slightly too early.
   @Nullable String start() {
     var rest = prefix.substring(directory.length());
     var low = rest.isEmpty() ? "" : rest.substring(0, rest.offsetByCodePoints(rest.length(), -1));
@@ -52,13 +50,12 @@ public record ListScope(
     return TreeKeyOrder.isBefore(within, low) ? low : within;
   }
 
-  /// Of a name in a folder that is not gone into, the folder itself is still to come.
+  /// In a non-recursive listing, shortens a nested path so that its directory is still listed.
   private String level(String within) {
     int slash = within.indexOf('/');
     return deep || slash < 0 || slash == within.length() - 1 ? within : within.substring(0, slash);
   }
 
-  /// Where a key stands to what is wanted.
   enum Side {
     BEFORE,
     WITHIN,
@@ -72,8 +69,7 @@ public record ListScope(
     return after != null && TreeKeyOrder.compare(key, after) <= 0 ? Side.BEFORE : Side.WITHIN;
   }
 
-  /// What stands for all keys that have the delimiter where this one has it; null: it stands for
-  /// itself.
+  /// Returns the common prefix that the key is grouped under, or null if it is listed itself.
   @Nullable String commonPrefix(String key) {
     if (delimiter == null || delimiter.isEmpty()) {
       return null;

@@ -7,9 +7,8 @@ import java.util.Deque;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Ascending items of several sources, merged into ascending keys with all that bear each. It needs
-/// an item of every source that has more before it can say what comes next, and keeps no more than
-/// it was given.
+/// K-way merge of sorted source listings that groups entries by key. The caller refills the
+/// buffers: every unfinished source needs a buffered entry before the next key can be determined.
 @Pure
 final class SortedListMerger {
   private static final class Line {
@@ -25,7 +24,6 @@ final class SortedListMerger {
     }
   }
 
-  /// The sources that must give more, or end, before anything is known.
   List<Integer> wanting() {
     var wanting = new ArrayList<Integer>();
     for (int i = 0; i < lines.size(); i++) {
@@ -36,7 +34,7 @@ final class SortedListMerger {
     return wanting;
   }
 
-  /// Items that come after all that this source gave before.
+  /// Appends entries, which must sort after all earlier entries of that source.
   void add(int source, List<SourceListEntry> items) {
     lines.get(source).items.addAll(items);
   }
@@ -45,10 +43,10 @@ final class SortedListMerger {
     lines.get(source).ended = true;
   }
 
-  /// All items of the smallest key; null: there are no more.
+  /// Removes and returns the entries with the smallest key, or null at the end.
   @Nullable List<SourceListEntry> next() {
     if (!wanting().isEmpty()) {
-      throw new IllegalStateException("not every source has told what comes next");
+      throw new IllegalStateException("Every unfinished source must have a buffered entry");
     }
     String smallest = null;
     for (var line : lines) {
@@ -62,7 +60,7 @@ final class SortedListMerger {
     }
     var group = new ArrayList<SourceListEntry>();
     for (var line : lines) {
-      // Never more than one, unless a source repeats itself, which does no harm.
+      // Tolerate a source that repeats a key.
       while (!line.items.isEmpty() && line.items.element().key().equals(smallest)) {
         var item = line.items.remove();
         if (group.stream().noneMatch(other -> other.source().equals(item.source()))) {

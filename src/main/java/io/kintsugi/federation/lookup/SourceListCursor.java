@@ -10,9 +10,8 @@ import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.List;
 
-/// What one source has of the part of a tree that is listed, page by page.
+/// Pages through the files of one tree source that fall within a [ListScope].
 public final class SourceListCursor {
-  /// An origin that has not told by then is not waited for.
   private static final long TIMEOUT_MILLIS = 10_000;
 
   private final RuntimeEnvironment env;
@@ -41,15 +40,14 @@ public final class SourceListCursor {
     return ended;
   }
 
-  /// What was passed over since this was asked last because it cannot be read: whether there is
-  /// anything of the tree in it is not known.
+  /// Returns the unreadable paths skipped since the last call. They may contain matching keys.
   public List<UnreadPath> takeUnread() {
     var taken = List.copyOf(unread);
     unread.clear();
     return taken;
   }
 
-  /// The next ones, perhaps none although there are more.
+  /// Fetches the next page, which may be empty even if the cursor is not exhausted.
   public Future<List<SourceListEntry>> next() {
     if (ended) {
       return Future.succeededFuture(List.of());

@@ -4,7 +4,7 @@ import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
 import org.jspecify.annotations.Nullable;
 
-/// A key as one source has it.
+/// A file or directory listed on one source of a tree.
 ///
-/// @param stamp null: a folder, whose key ends in `/`
+/// @param stamp null for a directory, whose key ends in `/`
 public record SourceListEntry(Source source, String key, @Nullable FileStamp stamp) {}

@@ -3,8 +3,7 @@ package io.kintsugi.federation.lookup;
 import io.kintsugi.core.Pure;
 import java.util.Comparator;
 
-/// The order of the UTF-8 bytes of keys. It differs from that of Java's strings where one has a
-/// character beyond U+FFFF and the other one of U+E000 to U+FFFF.
+/// Orders keys by their UTF-8 bytes.
 @Pure
 public final class TreeKeyOrder {
   public static final Comparator<String> INSTANCE = TreeKeyOrder::compare;

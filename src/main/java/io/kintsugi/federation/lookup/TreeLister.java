@@ -18,13 +18,15 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// One page of a tree on its way: the pages of all sources merged, in as much memory as one page of
-/// each takes. A source that fails is left out from there on, and named; one that cannot read a
-/// part of what it has is named, too.
+/// Builds one page of a tree listing by merging the listings of all sources, buffering one page per
+/// source.
+///
+/// A source that fails is dropped from the merge and reported as unreachable. A source with
+/// unreadable directories is reported too, but still contributes its other files.
 public final class TreeLister {
   private static final int PAGE_MAX = 1000;
 
-  /// What stands in a page: a key with all that bear it, or what stands for many keys.
+  /// A key with its entry on each source, or a common prefix if `items` is null.
   private record Unit(String key, @Nullable List<SourceListEntry> items) {}
 
   private final FileLocator finder;
@@ -70,7 +72,7 @@ public final class TreeLister {
     merge.end(source);
   }
 
-  /// Whether there is one of which nothing is known; else there may be parts of some.
+  /// Returns whether a source failed entirely, as opposed to having unreadable directories.
   public boolean isSourceSilent() {
     return failed > 0;
   }
@@ -84,13 +86,13 @@ public final class TreeLister {
         .compose(_ -> {
           if (failed == feeds.size()) {
             return Future.failedFuture(
-                FileLocator.unknown(tree, "what is in " + tree.name() + " is unknown", silent));
+                FileLocator.unknown(tree, "Cannot list bucket " + tree.name(), silent));
           }
           return earlier().compose(this::resolve);
         });
   }
 
-  /// One unit more than fits, which tells that there are more.
+  /// Collects one row more than the page size, to detect whether another page follows.
   private Future<Void> collect() {
     while (units.size() <= max) {
       var wanting = merge.wanting();
@@ -112,7 +114,7 @@ public final class TreeLister {
         .map(items -> {
           for (var unread : feed.takeUnread()) {
             silent.putIfAbsent(
-                feed.source().originId(), unread.path() + " is not read: " + unread.reason());
+                feed.source().originId(), "Cannot read " + unread.path() + ": " + unread.reason());
           }
           merge.add(source, items);
           if (feed.isEnded()) {
@@ -139,7 +141,7 @@ public final class TreeLister {
     }
   }
 
-  /// Copies shown under names of their own whose keys were on an earlier page.
+  /// Finds conflict aliases that may belong on this page although their keys sort before it.
   private Future<NavigableMap<String, Entry>> earlier() {
     NavigableMap<String, Entry> aliases = new TreeMap<>(TreeKeyOrder.INSTANCE);
     var places = new ArrayList<String>();
@@ -204,7 +206,7 @@ public final class TreeLister {
     }
   }
 
-  /// Puts aliases among the keys, as far as these are known: what comes behind is met again.
+  /// Adds the aliases that sort before `bound`. Later ones are found again by the next page.
   private void place(
       NavigableMap<String, Entry> aliases,
       NavigableMap<String, Entry> shown,
@@ -253,7 +255,7 @@ public final class TreeLister {
         FileLocator.told(silent));
   }
 
-  /// What was looked at and is not shown need not be looked at again.
+  /// Returns the continuation key, skipping keys that were examined but are hidden.
   private String next(List<String> kept, boolean full) {
     var looked = units.size() > max ? units.get(max - 1).key() : units.getLast().key();
     return full || (!kept.isEmpty() && TreeKeyOrder.isBefore(looked, kept.getLast()))

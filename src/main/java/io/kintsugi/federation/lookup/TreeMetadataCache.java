@@ -21,14 +21,16 @@ import java.util.NavigableSet;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/// What was last seen of trees, for the time when nobody can tell how they are. It takes a bounded
-/// part of memory; what was not asked for longest goes first. What is written or deleted here is
-/// forgotten before that begins, so that nothing comes back to life.
+/// Size-bounded cache of lookup and listing results, used only when the origins of a tree cannot be
+/// reached.
+///
+/// Every invalidation advances a sequence number. Results of requests that started before a key was
+/// invalidated are discarded, so a slow lookup cannot resurrect a deleted or overwritten file.
 public final class TreeMetadataCache {
-  /// Questions under way that began before so many changes teach nothing.
+  /// The results of a request that overlaps more invalidations than this are not cached.
   private static final int CHANGES_MAX = 10_000;
 
-  /// Nothing that begins like a text comes behind this text with it at its end.
+  /// Appended to a prefix to skip the keys that start with it.
   private static final String LAST_CHARACTER = Character.toString(Character.MAX_CODE_POINT);
 
   private static final int NAME_BYTES = 200;
@@ -36,7 +38,7 @@ public final class TreeMetadataCache {
 
   private record Name(String tree, String key) {}
 
-  /// @param entry null: the key ends in `/`, and something was below it
+  /// @param entry null for a non-empty directory, whose key ends in `/`
   private record Known(@Nullable Entry entry, Instant at) {}
 
   private final InstantSource clock;
@@ -79,12 +81,12 @@ public final class TreeMetadataCache {
     }
   }
 
-  /// To be taken before a question is asked whose answer is to be learned.
+  /// Returns the sequence number to capture before starting a request whose result will be cached.
   long now() {
     return changes;
   }
 
-  /// A key is about to change, or just has.
+  /// Evicts a key that was written or deleted and rejects in-flight results for it.
   public void changes(String tree, String key) {
     var name = new Name(tree, key);
     forget(name);
@@ -102,12 +104,11 @@ public final class TreeMetadataCache {
     unlist(name);
   }
 
-  /// Every origin said that it is not there.
   void isGone(Tree tree, String key) {
     forget(new Name(tree.name(), key));
   }
 
-  /// A tree was made, changed or given up.
+  /// Evicts all keys of a tree whose definition changed and rejects all in-flight results.
   public void forget(String tree) {
     forgottenChange = ++changes;
     for (var key : List.copyOf(keys.getOrDefault(tree, new TreeSet<>()))) {
@@ -115,16 +116,17 @@ public final class TreeMetadataCache {
     }
   }
 
-  /// @param asked what [#now] was then
-  /// @param silent whose copies are not among those of the entry
+  /// Caches a lookup result.
+  ///
+  /// @param startSequence the value of [#currentSequence] when the lookup started
   void learn(long asked, Tree tree, Entry entry, List<Silent> silent) {
     var before = silent.isEmpty() ? null : known.getIfPresent(new Name(tree.name(), entry.key()));
     var whole = before == null ? entry : with(entry, before.entry(), silent);
     put(asked, tree.name(), entry.key(), new Known(whole, clock.instant()));
   }
 
-  /// With the copies on origins that did not tell now, as far as they had the same content: where
-  /// one origin falls silent after the other, what was read from the first is still of use.
+  /// Retains previously cached identical replicas on origins that are now unreachable. If origins
+  /// fail one after another, content cached from the first one can then still be found.
   private static Entry with(Entry now, @Nullable Entry before, List<Silent> silent) {
     var lead = now.copies().getFirst();
     if (before == null
@@ -166,9 +168,9 @@ public final class TreeMetadataCache {
     }
   }
 
-  /// What is not on a page where it would be is gone, if everybody told.
+  /// Caches a listing page. If the page is complete, evicts the keys in its range that it lacks.
   ///
-  /// @param asked what [#now] was then
+  /// @param startSequence the value of [#currentSequence] when the listing started
   void learn(long asked, Tree tree, ListEntries request, EntryPage page) {
     var scope = ListScope.of(request);
     if (page.complete() && request.max() > 0) {
@@ -196,13 +198,13 @@ public final class TreeMetadataCache {
     page.entries().forEach(entry -> learn(asked, tree, entry, page.silent()));
   }
 
-  /// A folder is told of by what is below it, too.
+  /// A directory also counts as listed if a key below it is.
   private static boolean isTold(NavigableSet<String> told, String unit) {
     var next = told.ceiling(unit);
     return next != null && (next.equals(unit) || (unit.endsWith("/") && next.startsWith(unit)));
   }
 
-  /// A key, or all that a common prefix stands for.
+  /// Evicts a key, or all keys under a common prefix.
   private void forgetAll(Tree tree, ListScope scope, String unit) {
     isGone(tree, unit);
     if (unit.endsWith("/") || unit.equals(scope.commonPrefix(unit))) {
@@ -216,13 +218,13 @@ public final class TreeMetadataCache {
   }
 
   private interface Visitor {
-    /// @param unit a key, or what stands for many
-    /// @param key the first of these
-    /// @return whether the next one is wanted
+    /// @param row a key or common prefix
+    /// @param key the first cached key of that row
+    /// @return whether to continue
     boolean meets(String unit, String key);
   }
 
-  /// What would stand on the pages of a listing, one after the other.
+  /// Visits the cached keys and common prefixes in listing order.
   private void each(Tree tree, ListScope scope, Visitor visitor) {
     var all = keys.get(tree.name());
     if (all == null) {
@@ -235,7 +237,7 @@ public final class TreeMetadataCache {
             : all.higher(after);
     while (key != null && scope.side(key) == ListScope.Side.WITHIN) {
       var common = scope.commonPrefix(key);
-      // What a common prefix stands for was told by it on the page before.
+      // Skip the common prefix that ended the previous page.
       if (!(common != null && common.equals(after))
           && !visitor.meets(common == null ? key : common, key)) {
         return;
@@ -245,9 +247,7 @@ public final class TreeMetadataCache {
     }
   }
 
-  /// A key as it was last seen; null: it was not, or that was forgotten.
-  ///
-  /// @param silent why nobody can tell how it is now
+  /// Returns the cached entry, or null on a miss.
   @Nullable FoundEntry find(Tree tree, String key, List<Silent> silent) {
     var found = known.getIfPresent(new Name(tree.name(), key));
     if (found == null) {
@@ -257,9 +257,7 @@ public final class TreeMetadataCache {
     return entry == null ? null : new FoundEntry(entry, false, silent, found.at());
   }
 
-  /// What was last seen of a part of a tree; null: nothing is known.
-  ///
-  /// @param silent why nobody can tell how it is now
+  /// Returns a listing page built from the cache, or null if no cached key matches.
   @Nullable EntryPage page(Tree tree, ListEntries request, List<Silent> silent) {
     var page = new Page(request.max());
     var scope = ListScope.of(request);
@@ -277,7 +275,6 @@ public final class TreeMetadataCache {
         : new EntryPage(page.entries, page.prefixes, page.next, false, silent, asOf);
   }
 
-  /// One that fills.
   private static final class Page {
     private final int max;
     private final List<Entry> entries = new ArrayList<>();
@@ -290,7 +287,7 @@ public final class TreeMetadataCache {
       this.max = max;
     }
 
-    /// Whether there was room.
+    /// Returns false if the page is full.
     boolean add(String unit, boolean many, Known found) {
       if (entries.size() + prefixes.size() >= max) {
         next = last;
@@ -308,7 +305,7 @@ public final class TreeMetadataCache {
     }
   }
 
-  /// Copies whose bytes may be given out for this key, the surest first.
+  /// Returns the replicas that may be served for an entry, verified ones first.
   static List<Copy> readable(Entry entry) {
     return entry.copies().stream()
         .filter(copy -> isSure(copy) || copy.relation().equals(Copy.UNVERIFIED))

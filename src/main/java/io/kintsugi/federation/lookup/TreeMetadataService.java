@@ -19,7 +19,8 @@ import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// Shows what is in trees: as it is now, or, while nobody can tell, as it was last seen.
+/// Serves list, lookup and read requests from the origins of a tree, and falls back to cached
+/// metadata and content when they are unreachable.
 public final class TreeMetadataService {
   private final BiFunction<Tree, ListEntries, Future<EntryPage>> listing;
   private final FileLocator finder;
@@ -83,7 +84,7 @@ public final class TreeMetadataService {
     }
   }
 
-  /// @param left copies as which it may have been kept
+  /// Tries the offline cache entry of each candidate replica in turn.
   private Future<OpenedEntry> copy(
       FoundEntry found, ReadEntry wanted, List<Copy> left, Throwable cause) {
     if (left.isEmpty()) {

@@ -11,13 +11,13 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// What is still to be shown of the copies of a key after something was done to it that has not
-/// reached each of its origins.
+/// Applies a pending write intent to the replicas of a key, hiding those that it overwrites or
+/// deletes.
 ///
-/// @param shown copies that are not older than the deed
-/// @param excused silent origins of which it is known what they would tell: what was there before
-///   the deed
-/// @param inDoubt whether the deed took place cannot be told now
+/// @param visible the replicas that the intent does not supersede
+/// @param staleOrigins unreachable origins that the intent has not been applied to, so that their
+///     content is irrelevant
+/// @param inDoubt whether the write may or may not have been published on an unreachable origin
 @Pure
 public record WriteIntentOverlay(List<FileReplica> shown, Set<String> excused, boolean inDoubt) {
   public WriteIntentOverlay {
@@ -25,7 +25,6 @@ public record WriteIntentOverlay(List<FileReplica> shown, Set<String> excused, b
     excused = Set.copyOf(excused);
   }
 
-  /// @param silent origins that did not tell
   static WriteIntentOverlay of(@Nullable Deed deed, List<FileReplica> seen, Set<String> silent) {
     if (deed == null) {
       return new WriteIntentOverlay(seen, Set.of(), false);
@@ -45,8 +44,8 @@ public record WriteIntentOverlay(List<FileReplica> shown, Set<String> excused, b
         before == null ? seen : uncovered(deed.before(), before, seen), Set.of(), inDoubt);
   }
 
-  /// Whether a copy stands that this deed may have written: at one of its places, of the right
-  /// size, and not what was there before.
+  /// Returns whether a replica exists that this intent may have written: it is on a target origin,
+  /// has the intended size and is not the previous file.
   public static boolean tookPlace(Deed deed, List<FileReplica> seen) {
     return seen.stream()
         .anyMatch(copy -> {
@@ -79,9 +78,9 @@ public record WriteIntentOverlay(List<FileReplica> shown, Set<String> excused, b
     return null;
   }
 
-  /// Whether what is there is what was there before the deed. On an origin that told what it had,
-  /// only that very file is; on one that was silent, whatever was last written before the deed. A
-  /// file of which neither can be said is somebody else's new one.
+  /// Returns whether the current file predates the intent. If the origin was reachable when the
+  /// intent was recorded, only the file observed then qualifies; otherwise any file modified before
+  /// the intent does. All other files are newer external changes.
   public static boolean covers(Place place, Instant made, FileStamp now) {
     return isKnown(place, now)
         || (!place.seen()
@@ -89,7 +88,6 @@ public record WriteIntentOverlay(List<FileReplica> shown, Set<String> excused, b
             && now.modified().isBefore(made));
   }
 
-  /// Whether it is the very file that was known to be there before the deed.
   public static boolean isKnown(Place place, FileStamp now) {
     var known = place.stamp();
     return known != null

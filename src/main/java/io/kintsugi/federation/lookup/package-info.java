@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Key lookup and listing across the sources of a tree, including conflict resolution.
 @NullMarked
 package io.kintsugi.federation.lookup;
 

@@ -14,9 +14,9 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Has files read and hashed in the background, so that it becomes known which copies are the same:
-/// those of which there is more than one of a size, one at a time on each origin. What does not
-/// find room here is met again by whoever asks for it next.
+/// Hashes equally sized replicas in the background to determine whether they are identical, one
+/// file at a time per origin. When the queue is full, files are dropped; the next lookup submits
+/// them again.
 public final class BackgroundFileHasher {
   private static final Logger LOG = LoggerFactory.getLogger(BackgroundFileHasher.class);
   private static final int WAITING_MAX = 10_000;
@@ -38,7 +38,7 @@ public final class BackgroundFileHasher {
     this.bytesPerSecond = bytesPerSecond;
   }
 
-  /// All copies of one key.
+  /// Queues those replicas of one key that need hashing and share their size with another.
   public void want(List<FileReplica> copies) {
     if (copies.size() < 2) {
       return;
@@ -77,7 +77,7 @@ public final class BackgroundFileHasher {
         .prove(seen, bytesPerSecond)
         .onFailure(cause ->
             LOG.debug(
-                "not hashed origin={} path={} reason={}",
+                "Failed to hash file: origin={} path={} error={}",
                 originId,
                 seen.path(),
                 KintsugiException.from(cause).text()))

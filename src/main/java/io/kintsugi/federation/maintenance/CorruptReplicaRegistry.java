@@ -24,23 +24,22 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Copies that are known to be rotten, and what came of them. The catalog has them too, so that the
-/// next life knows them; what was found while it was away is brought to it when it is back.
+/// Tracks corrupt replicas and their heal state in memory. Corruption is also stored in the catalog
+/// so that it survives a restart; findings made during a catalog outage are saved afterwards.
 public final class CorruptReplicaRegistry {
   private static final Logger LOG = LoggerFactory.getLogger(CorruptReplicaRegistry.class);
   private static final int PAGE = 1_000;
 
-  /// More stay with the catalog alone until some of these are done with.
+  /// Further corrupt replicas remain only in the catalog until capacity is available.
   private static final int KNOWN_MAX = 20_000;
 
-  /// The file does not lie there, as far as was told. It may come back as it was: then it is rotten
-  /// still.
+  /// The file has disappeared. It stays tracked because it may return unchanged.
   private static final String GONE = "gone";
 
   private final RuntimeEnvironment env;
   private final Map<FileName, Damage> damages = new HashMap<>();
 
-  /// What was read while the catalog did not keep it.
+  /// Findings that could not be saved to the catalog yet.
   private final Map<FileName, SaveFileRecord> unkept = new HashMap<>();
 
   private Consumer<Damage> listener = _ -> {};
@@ -55,7 +54,6 @@ public final class CorruptReplicaRegistry {
     env.every(Duration.ofMillis(tickMillis), this::catchUp);
   }
 
-  /// Called for each that is new here.
   void whenFound(Consumer<Damage> ear) {
     listener = ear;
   }
@@ -67,7 +65,7 @@ public final class CorruptReplicaRegistry {
     catchingUp = true;
     (loaded ? keep() : load())
         .onFailure(
-            cause -> LOG.debug("rot not kept or read: {}", KintsugiException.from(cause).text()))
+            cause -> LOG.debug("Failed to synchronize corrupt replicas with the catalog: error={}", KintsugiException.from(cause).text()))
         .onComplete(_ -> catchingUp = false);
   }
 
@@ -84,7 +82,7 @@ public final class CorruptReplicaRegistry {
     return done;
   }
 
-  /// Takes those in that the catalog has, whoever found them.
+  /// Loads the corrupt replicas in the catalog, including those found by other nodes.
   Future<Void> load() {
     if (damages.size() >= KNOWN_MAX) {
       damages.values().removeIf(damage -> damage.state().equals(GONE));
@@ -109,7 +107,7 @@ public final class CorruptReplicaRegistry {
     return new FileName(record.originId(), record.path());
   }
 
-  /// A file was just read, and the catalog knows it.
+  /// Records a verification result that was saved to the catalog.
   void proved(FileRecord record) {
     unkept.remove(name(record));
     if (record.rotSha256() == null) {
@@ -119,8 +117,8 @@ public final class CorruptReplicaRegistry {
     }
   }
 
-  /// A file was just read, but the catalog did not keep what was found. Rot is told all the same if
-  /// it is known what the file should have.
+  /// Records a hash that could not be saved, and reports corruption if it differs from the expected
+  /// hash.
   void unkept(FileReplica seen, String sha256) {
     var expected = seen.expected();
     var record = seen.record();
@@ -135,16 +133,16 @@ public final class CorruptReplicaRegistry {
     }
   }
 
-  /// True if nobody here knew.
+  /// Returns true if the corruption was not tracked before.
   private boolean found(FileRecord record) {
     var rot = record.rotSha256();
-    // One that was gone is there again.
+    // A file that reappears is reported again.
     damages.computeIfPresent(name(record), (_, known) -> known.state().equals(GONE) ? null : known);
     if (rot == null || !note(record)) {
       return false;
     }
     LOG.warn(
-        "rot: the bytes changed while size and time did not origin={} path={}",
+        "Corrupt replica found (content changed, size and modification time did not): origin={} path={}",
         record.originId(),
         record.path());
     env.bus()
@@ -155,7 +153,7 @@ public final class CorruptReplicaRegistry {
     return true;
   }
 
-  /// True if nobody here knew.
+  /// Returns true if the corruption was not tracked before.
   private boolean note(FileRecord record) {
     var rot = record.rotSha256();
     var known = damages.get(name(record));
@@ -180,9 +178,8 @@ public final class CorruptReplicaRegistry {
     return true;
   }
 
-  /// What the catalog would say of a file that is known here to be rotten, or does not know yet.
-  ///
-  /// @param answered the catalog has said what it knows
+  /// Returns a substitute catalog record for a corrupt file if the catalog is unavailable or has
+  /// not stored the finding yet. Otherwise returns null.
   public @Nullable FileRecord record(FileName name, boolean answered) {
     var damage = answered && !unkept.containsKey(name) ? null : damages.get(name);
     return damage == null
@@ -196,7 +193,7 @@ public final class CorruptReplicaRegistry {
             damage.rotSha256());
   }
 
-  /// Says what came of it, unless it is gone by now.
+  /// Does nothing if the replica is no longer tracked.
   void become(Damage damage, String state, @Nullable String reason) {
     damages.computeIfPresent(
         name(damage),
@@ -215,12 +212,11 @@ public final class CorruptReplicaRegistry {
     return new FileName(damage.originId(), damage.path());
   }
 
-  /// It is no copy of anything any more, as far as can be told.
   void forget(Damage damage) {
     become(damage, GONE, null);
   }
 
-  /// Those that are told, in the order of origins and paths.
+  /// Returns the corrupt replicas that still exist, sorted by origin and path.
   public List<Damage> all() {
     var sorted = new TreeMap<String, Damage>();
     damages.values().stream()
@@ -229,7 +225,6 @@ public final class CorruptReplicaRegistry {
     return List.copyOf(sorted.values());
   }
 
-  /// Those too of which the file may come back.
   List<Damage> known() {
     return List.copyOf(damages.values());
   }

@@ -22,14 +22,15 @@ import io.vertx.core.parsetools.RecordParser;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
-/// Has copies made equal to others, one at a time on each origin.
+/// Requests that an origin synchronize a file from another replica, one file at a time per target
+/// origin.
 public final class FileSyncClient {
-  /// What is to be made equal to what.
+  /// Describes one file transfer.
   ///
-  /// @param path of the copy on its origin
-  /// @param over what lies there and gives way; null: nothing may lie there
-  /// @param keep what gives way is kept aside
-  /// @param from the copy that is right, as it was when it was judged so
+  /// @param path the path on the target origin
+  /// @param replaced the replica to overwrite, or null if the path must not exist
+  /// @param keepBackup whether to preserve the overwritten content
+  /// @param donor the replica to copy, which must still have this fingerprint
   record Order(
       Source source,
       String path,
@@ -59,7 +60,7 @@ public final class FileSyncClient {
     RecordParser.newDelimited("\n", lines)
         .exceptionHandler(done::tryFail)
         .endHandler(_ ->
-            done.tryFail(KintsugiException.of(FailureCode.UNAVAILABLE, "it ended without a word")))
+            done.tryFail(KintsugiException.of(FailureCode.UNAVAILABLE, "File synchronization ended without a result")))
         .handler(line -> take(line.toString(UTF_8), done));
     var over = order.over();
     env.bus()
@@ -80,7 +81,6 @@ public final class FileSyncClient {
     return done.future();
   }
 
-  /// The time that the copy is to bear.
   static @Nullable Instant modified(Order order) {
     var over = order.over();
     return over == null ? order.from().stamp().modified() : over.timeBy(order.from());

@@ -7,8 +7,8 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/// What did not go well, and is tried again later and later. Of very many the first are forgotten,
-/// which then are tried once more.
+/// Exponential retry backoff per key. When the table is full, the oldest key is evicted and may be
+/// retried early.
 final class PerKeyBackoff {
   static final Duration FIRST = Duration.ofMinutes(1);
   private static final int DOUBLINGS_MAX = 20;
@@ -25,7 +25,7 @@ final class PerKeyBackoff {
     this.longest = longest;
   }
 
-  /// It was tried, and is to be tried again, but twice as long after it as the last time.
+  /// Starts a delay twice as long as the previous one, up to the maximum.
   void begin(String id, String reason) {
     var before = rests.get(id);
     int tries = before == null ? 0 : Math.min(before.tries() + 1, DOUBLINGS_MAX);
@@ -37,7 +37,6 @@ final class PerKeyBackoff {
     rests.put(id, new Rest(tries, until, reason));
   }
 
-  /// How long it still rests; nothing if it may be tried now.
   Duration left(String id) {
     var rest = rests.get(id);
     long left = rest == null ? 0 : rest.untilNanos() - nanos.getAsLong();
@@ -48,7 +47,7 @@ final class PerKeyBackoff {
     return left(id).isZero();
   }
 
-  /// Why it rests; null: it does not.
+  /// Returns the reason recorded with the last attempt, or null if there is none.
   @Nullable String reason(String id) {
     var rest = rests.get(id);
     return rest == null ? null : rest.reason();
@@ -58,7 +57,6 @@ final class PerKeyBackoff {
     rests.remove(id);
   }
 
-  /// Forgets all but these.
   void retain(Set<String> ids) {
     rests.keySet().retainAll(ids);
   }

@@ -5,11 +5,11 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Supplier;
 
-/// Work that is done one after the other on each origin, and side by side on different ones.
+/// Runs tasks sequentially per origin.
 final class PerOriginTaskQueue {
   private final Map<String, Future<?>> last = new HashMap<>();
 
-  /// Work of a lane may not wait for other work of the same one.
+  /// A task must not wait for another task of the same origin.
   <T> Future<T> run(String originId, Supplier<Future<T>> work) {
     var before = last.get(originId);
     Future<T> mine =

@@ -11,24 +11,23 @@ import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// What is to be done about copies of a key that are not what they should be.
+/// Decides how to repair a corrupt, missing or differing replica. Performs no I/O.
 @Pure
 final class ReplicaHealPlan {
   private ReplicaHealPlan() {}
 
-  /// What may be done about a copy that was found rotten.
+  /// The next step for a replica that was reported corrupt.
   sealed interface Remedy {
-    /// It does not lie there any more.
+    /// The file no longer exists.
     record Gone() implements Remedy {}
 
-    /// Its origin does not tell.
+    /// The replica's origin did not respond.
     record Silent(String reason) implements Remedy {}
 
-    /// It is not what was read: it has to be read again before anything is said of it.
+    /// The file changed since it was found corrupt and must be hashed again.
     record Reread(FileReplica copy) implements Remedy {}
 
-    /// One of these may have the bytes that it should have, the likeliest first; none if there is
-    /// none.
+    /// Repair from one of `donors`, most promising first. The list may be empty.
     record Heal(FileReplica copy, String sha256, List<FileReplica> donors) implements Remedy {
       public Heal {
         donors = List.copyOf(donors);
@@ -36,11 +35,11 @@ final class ReplicaHealPlan {
     }
   }
 
-  /// Only what surely is still the file in which the rot was found is mended; and only with the
-  /// very bytes that it should have.
+  /// A replica is healed only if it is unchanged since it was found corrupt, and only from replicas
+  /// on other origins that may have exactly the expected content.
   ///
-  /// @param copies of the key, all that were found
-  /// @param silent origins that did not tell, and why
+  /// @param copies all replicas of the key
+  /// @param unreachable failure reasons by origin id
   static Remedy of(
       String originId,
       String path,
@@ -83,26 +82,24 @@ final class ReplicaHealPlan {
         && (known == null || known.equals(sha256));
   }
 
-  /// What a source needs to have the content that its tree shows of a key.
+  /// The next step to bring one source in line with the primary replica.
   sealed interface Need {
     record Nothing() implements Need {}
 
-    /// What it has is not known before it is read.
+    /// The sizes match, so the replica must be hashed before it can be compared.
     record Reading(FileReplica copy) implements Need {}
 
-    /// The content is to be brought.
+    /// Copy the primary replica to the source.
     ///
-    /// @param over what gives way; null: nothing is there
-    /// @param keep it was written no earlier than what takes its place, and may be the work that
-    ///   was meant: it is kept aside
+    /// @param replaced the replica to overwrite, or null if there is none
+    /// @param keepBackup whether to preserve the overwritten content
     record Bringing(@Nullable FileReplica over, boolean keep) implements Need {}
 
-    /// It is rotten, which is mended or told by itself.
+    /// The replica is corrupt, which [ReplicaHealer] handles.
     record Mended() implements Need {}
   }
 
-  /// @param lead the copy that is shown
-  /// @param sha256 of its bytes
+  /// @param sha256 the hash of the primary replica
   static Need of(Source source, List<FileReplica> copies, FileReplica lead, String sha256) {
     var there = copies.stream().filter(seen -> seen.source().equals(source)).findFirst();
     if (there.isEmpty()) {
@@ -118,7 +115,7 @@ final class ReplicaHealPlan {
     if (copy.sha256() == null && copy.stamp().sizeBytes() == lead.stamp().sizeBytes()) {
       return new Need.Reading(copy);
     }
-    // Clocks of two places are too little to destroy what somebody may want back.
+    // Always keep a backup: timestamps of different origins cannot prove that a file is obsolete.
     return new Need.Bringing(copy, true);
   }
 }

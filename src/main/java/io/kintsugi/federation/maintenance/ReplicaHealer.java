@@ -27,14 +27,16 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Mends rotten copies, one after the other on each origin, with the bytes of others that were read
-/// just before and found to be what they should be. Where its tree does not say so, it only tells.
+/// Repairs corrupt replicas of federated files, one at a time per origin.
+///
+/// The corrupt file and the donor are hashed again before the copy, and the result is hashed after
+/// it. If the tree's policy disables healing, corruption is only reported.
 public final class ReplicaHealer {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaHealer.class);
   private static final Duration LOOK_EVERY = Duration.ofMinutes(1);
   private static final Duration REST_MAX = Duration.ofHours(1);
 
-  /// Of one origin. What finds no room comes with the next look.
+  /// Limit per origin. The next poll picks up any overflow.
   private static final int WAITING_MAX = 1_000;
 
   private static final Duration SOON = Duration.ofMillis(1);
@@ -46,7 +48,6 @@ public final class ReplicaHealer {
   private final Set<String> queued = new HashSet<>();
   private final Set<String> busy = new HashSet<>();
 
-  /// What could not be mended is tried again later and later.
   private final PerKeyBackoff rests;
 
   public ReplicaHealer(TreeMaintenanceContext trees, CorruptReplicaRegistry rots) {
@@ -64,7 +65,7 @@ public final class ReplicaHealer {
 
   private void look() {
     rots.load()
-        .onFailure(cause -> LOG.debug("rot not read: {}", KintsugiException.from(cause).text()))
+        .onFailure(cause -> LOG.debug("Failed to load corrupt replicas: error={}", KintsugiException.from(cause).text()))
         .onComplete(_ -> {
           var known = rots.known();
           rests.retain(known.stream().map(ReplicaHealer::id).collect(Collectors.toSet()));
@@ -72,7 +73,6 @@ public final class ReplicaHealer {
         });
   }
 
-  /// What somebody asked for is not rested from.
   public void hasten() {
     rests.clear();
     look();
@@ -110,7 +110,7 @@ public final class ReplicaHealer {
         .recover(cause -> {
           rots.become(damage, Damage.FAILED, KintsugiException.from(cause).text());
           LOG.warn(
-              "rot not mended origin={} path={} reason={}",
+              "Failed to heal replica: origin={} path={} error={}",
               damage.originId(),
               damage.path(),
               KintsugiException.from(cause).text());
@@ -119,7 +119,7 @@ public final class ReplicaHealer {
         .onComplete(_ -> {
           queued.remove(id(damage));
           rests.begin(id(damage), damage.state());
-          // Not from here: very many that end at once would pile up on the stack.
+          // Continue from a timer, because synchronous completions could overflow the stack.
           env.after(
               SOON,
               () -> {
@@ -132,7 +132,7 @@ public final class ReplicaHealer {
   private Future<Void> treat(Damage damage) {
     var places = trees.of(damage.originId(), damage.path());
     if (places.isEmpty()) {
-      // No tree shows it any more, but one may again.
+      // No tree contains the file now, but a future one may.
       rots.forget(damage);
       return Future.succeededFuture();
     }
@@ -142,8 +142,8 @@ public final class ReplicaHealer {
         .copies(place.tree(), place.key())
         .compose(found -> {
           if (found.deed() != null) {
-            // What was written or deleted last is on its way there, and knows what it may replace.
-            return become(damage, Damage.WAITING, "a change of the key is on its way there");
+            // Replaying the pending write intent takes precedence over healing.
+            return become(damage, Damage.WAITING, "A write or delete of this key is pending");
           }
           var remedy =
               ReplicaHealPlan.of(
@@ -169,7 +169,7 @@ public final class ReplicaHealer {
     return Future.succeededFuture();
   }
 
-  /// Whatever it is now is told by who reads it; rot that is there still comes back from there.
+  /// Hashes the replica again. The verifier reports it again if it is still corrupt.
   private Future<Void> reread(Tree tree, FileReplica copy) {
     return trees.proving().proveNow(copy, tree.cared().bytesPerSecond()).mapEmpty();
   }
@@ -181,22 +181,18 @@ public final class ReplicaHealer {
       Map<String, String> silent) {
     if (heal.donors().isEmpty()) {
       return silent.isEmpty()
-          ? become(damage, Damage.UNMENDABLE, "no other copy has the bytes that it should have")
-          : become(damage, Damage.WAITING, "no copy has the bytes that it should have; " + silent);
+          ? become(damage, Damage.UNMENDABLE, "No other replica has the expected content")
+          : become(damage, Damage.WAITING, "No reachable replica has the expected content; unreachable origins: " + silent);
     }
     if (!place.tree().cared().mends()) {
       return become(
           damage,
           Damage.FOUND,
-          "mirror of "
-              + place.tree().name()
-              + " is off; a copy on "
-              + heal.donors().getFirst().source().originId()
-              + " may be right");
+          "Healing is disabled for " + place.tree().name() + " (mirror is off); the replica on " + heal.donors().getFirst().source().originId() + " may be intact");
     }
-    rots.become(damage, Damage.MENDING, "is read again");
+    rots.become(damage, Damage.MENDING, "Confirming the corruption");
     long rate = place.tree().cared().bytesPerSecond();
-    // Nothing gives way on the word of one reading.
+    // Confirm the corruption with a second read before overwriting anything.
     return trees
         .proving()
         .proveNow(heal.copy(), rate)
@@ -207,12 +203,12 @@ public final class ReplicaHealer {
                     .compose(donor -> bring(damage, place, heal, donor)));
   }
 
-  /// The first copy that was read just now and has these bytes.
+  /// Hashes the donors in order and returns the first with the expected content.
   private Future<FileReplica> donor(List<FileReplica> donors, String sha256, long rate) {
     if (donors.isEmpty()) {
       return Future.failedFuture(
           KintsugiException.of(
-              FailureCode.CORRUPT, "no other copy has the bytes that it should have"));
+              FailureCode.CORRUPT, "No other replica has the expected content"));
     }
     var donor = donors.getFirst();
     var rest = donors.subList(1, donors.size());
@@ -222,7 +218,7 @@ public final class ReplicaHealer {
         .map(record -> record.rotSha256() == null && record.sha256().equals(sha256))
         .recover(cause -> {
           LOG.info(
-              "copy not read origin={} path={} reason={}",
+              "Failed to read donor replica: origin={} path={} error={}",
               donor.source().originId(),
               donor.path(),
               KintsugiException.from(cause).text());
@@ -235,7 +231,7 @@ public final class ReplicaHealer {
       Damage damage, TreeMaintenanceContext.Place place, Remedy.Heal heal, FileReplica donor) {
     var copy = heal.copy();
     long rate = place.tree().cared().bytesPerSecond();
-    rots.become(damage, Damage.MENDING, "from " + donor.source().originId());
+    rots.become(damage, Damage.MENDING, "Copying from " + donor.source().originId());
     var order =
         new FileSyncClient.Order(copy.source(), copy.path(), copy, true, donor, Trust.SOURCE_ONLY);
     return trees
@@ -246,10 +242,10 @@ public final class ReplicaHealer {
                 .map(record -> mended(place, copy, donor, told)));
   }
 
-  /// What lies there now is read whole. Should it not be what was meant to be brought, it is known
-  /// to be rotten under its new stamp, too.
+  /// Reads back the healed file. The expected hash is recorded first, so that a bad copy is marked
+  /// corrupt under its new fingerprint too.
   ///
-  /// @param published null: it is not certain what was published
+  /// @param published the fingerprint of the published file, or null if unknown
   private Future<FileRecord> confirm(
       FileReplica copy, String sha256, @Nullable FileStamp published, long rate) {
     var id = copy.source().originId();
@@ -265,7 +261,7 @@ public final class ReplicaHealer {
         .map(record -> {
           if (record.rotSha256() != null || !record.sha256().equals(sha256)) {
             throw KintsugiException.of(
-                FailureCode.CORRUPT, "what was brought is not what it should be");
+                FailureCode.CORRUPT, "The healed replica does not match the expected hash");
           }
           return record;
         });
@@ -274,7 +270,7 @@ public final class ReplicaHealer {
   private Void mended(
       TreeMaintenanceContext.Place place, FileReplica copy, FileReplica donor, FileRefreshed told) {
     LOG.info(
-        "rot mended tree={} key={} origin={} path={} from={} movedBytes={} kept={}",
+        "Replica healed: tree={} key={} origin={} path={} from={} movedBytes={} backup={}",
         place.tree().name(),
         place.key(),
         copy.source().originId(),

@@ -6,7 +6,7 @@ import java.time.Duration;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
-/// One pass through a tree that makes its copies equal, as far as it is.
+/// Mutable counters and retry state of one [ReplicaSynchronizer] pass over a tree.
 final class ReplicaSyncProgress {
   final Tree tree;
   final Instant started;
@@ -19,13 +19,11 @@ final class ReplicaSyncProgress {
   long left;
   @Nullable String reason;
 
-  /// It did not come to its end.
   boolean broken;
 
-  /// Another one is wanted behind it.
   boolean again;
 
-  /// When the first of what was left is to be tried again; null: nothing was left.
+  /// The shortest backoff among the failed keys, or null if none failed.
   private @Nullable Duration rest;
 
   ReplicaSyncProgress(Tree tree, Instant started) {
@@ -38,7 +36,6 @@ final class ReplicaSyncProgress {
         started, ended, keys, brought, sizeBytes, sentBytes, movedBytes, left, reason);
   }
 
-  /// A copy could not be made equal.
   void failed(String why) {
     left++;
     reason = why;

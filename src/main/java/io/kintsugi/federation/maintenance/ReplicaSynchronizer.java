@@ -34,8 +34,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Makes the copies of a tree equal to what it shows, where the tree says so: key by key, one copy
-/// at a time. While an origin is silent nothing is known to be missing, and nothing is done.
+/// Mirrors trees whose policy is `equal`: walks all keys and copies the primary replica to each
+/// source where the file is missing or differs.
+///
+/// A pass aborts if an origin is unreachable, because missing files cannot be identified then.
 public final class ReplicaSynchronizer {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaSynchronizer.class);
   private static final Duration REST_MAX = Duration.ofDays(1);
@@ -48,7 +50,6 @@ public final class ReplicaSynchronizer {
   private final RuntimeEnvironment env;
   private final Map<String, ReplicaSyncProgress> passes = new HashMap<>();
 
-  /// Keys of which not every copy could be brought.
   private final PerKeyBackoff rests;
 
   public ReplicaSynchronizer(
@@ -86,8 +87,7 @@ public final class ReplicaSynchronizer {
             name -> trees.forest().known().stream().noneMatch(tree -> tree.name().equals(name)));
   }
 
-  /// Begins now; behind one that is under way, if there is one. What somebody asked for is not
-  /// rested from.
+  /// Clears the backoff and starts a pass, or schedules one to follow the running pass.
   public void hasten(Tree tree) {
     if (!isWanted(tree)) {
       return;
@@ -127,7 +127,7 @@ public final class ReplicaSynchronizer {
           pass.ended = env.clock().instant();
           if (pass.brought > 0 || pass.left > 0 || pass.reason != null) {
             LOG.info(
-                "tree={} mirrored keys={} brought={} sizeBytes={} sentBytes={} left={} reason={}",
+                "Mirror pass finished: tree={} keys={} synced={} sizeBytes={} sentBytes={} failed={} error={}",
                 tree.name(),
                 pass.keys,
                 pass.brought,
@@ -156,7 +156,7 @@ public final class ReplicaSynchronizer {
   private Future<Next> page(ReplicaSyncProgress pass, @Nullable String after) {
     if (trees.forest().known().stream().noneMatch(pass.tree::equals)) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.CANCELLED, "the tree is another one now"));
+          KintsugiException.of(FailureCode.CANCELLED, "The tree definition changed"));
     }
     var request = new ListEntries(pass.tree.name(), "", null, after, PAGE);
     var listing =
@@ -171,8 +171,8 @@ public final class ReplicaSynchronizer {
               return Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, why));
             }
             pass.reason = why;
-            // Of what lies in a folder that cannot be read nobody says that it is missing: each
-            // key asks its origins.
+            // Unreadable directories are safe to pass: each key is looked up again before it is
+            // copied.
           }
           return entries(pass, page.entries().iterator()).map(new Next(page.next()));
         });
@@ -182,7 +182,7 @@ public final class ReplicaSynchronizer {
     while (entries.hasNext()) {
       if (trees.forest().known().stream().noneMatch(pass.tree::equals)) {
         return Future.failedFuture(
-            KintsugiException.of(FailureCode.CANCELLED, "the tree is another one now"));
+            KintsugiException.of(FailureCode.CANCELLED, "The tree definition changed"));
       }
       var entry = entries.next();
       var id = pass.tree.name() + "/" + entry.key();
@@ -202,10 +202,10 @@ public final class ReplicaSynchronizer {
     return Future.succeededFuture();
   }
 
-  /// What of a key cannot be brought stops no other one, and is tried again later and later.
+  /// A key that fails is retried with backoff and does not stop the pass.
   private Future<Void> attempt(ReplicaSyncProgress pass, String key, String id) {
     long before = pass.left;
-    // A file that is deleted meanwhile must not come back where it was missing.
+    // Serialize with client changes, so that a concurrently deleted file is not resurrected.
     return turns
         .alone(pass.tree.name(), key, () -> key(pass, key))
         .recover(cause -> {
@@ -238,10 +238,10 @@ public final class ReplicaSynchronizer {
         .compose(found -> {
           if (!found.silent().isEmpty()) {
             return Future.failedFuture(
-                FileLocator.unknown(pass.tree, "not all tell", found.silent()));
+                FileLocator.unknown(pass.tree, "Not all origins are reachable", found.silent()));
           }
           if (found.deed() != null) {
-            // What was written or deleted last brings itself to each origin.
+            // The write intent replayer propagates this change.
             return Future.succeededFuture();
           }
           var versions = FileContentVersion.of(found.seen(), pass.tree.conflicts());
@@ -257,7 +257,7 @@ public final class ReplicaSynchronizer {
         });
   }
 
-  /// What all copies of a key are to be.
+  /// A key being synchronized, and the content that all its replicas should have.
   private record Making(
       ReplicaSyncProgress pass,
       String key,
@@ -265,7 +265,7 @@ public final class ReplicaSynchronizer {
       String sha256,
       List<FileReplica> copies) {}
 
-  /// Of bytes that are there now; fails if they are not what they should be.
+  /// Returns the replica's hash, reading the file if necessary. Fails if it is corrupt.
   private Future<String> sha256(ReplicaSyncProgress pass, FileReplica copy) {
     var known = copy.sha256();
     return known != null
@@ -276,7 +276,7 @@ public final class ReplicaSynchronizer {
             .map(record -> {
               if (record.rotSha256() != null) {
                 throw KintsugiException.of(
-                    FailureCode.CORRUPT, "rotten on " + copy.source().originId());
+                    FailureCode.CORRUPT, "Replica is corrupt on " + copy.source().originId());
               }
               return record.sha256();
             });
@@ -325,7 +325,7 @@ public final class ReplicaSynchronizer {
         .compose(_ -> trees.refresh().run(order, rate))
         .compose(told ->
             told.outcome() == Outcome.SAME
-                // Hashes say otherwise, so that a recipe must be wrong.
+                // The hashes differ, so a cached chunk index must be stale.
                 ? trees.refresh().run(order.trusting(Trust.NOTHING), rate)
                 : Future.succeededFuture(told))
         .compose(told ->
@@ -333,7 +333,7 @@ public final class ReplicaSynchronizer {
                 .map(_ -> brought(making, source, path, over == null, told)));
   }
 
-  /// What is spread is what was just read, however long it has been known.
+  /// Hashes the primary again just before copying, to avoid spreading undetected corruption.
   private Future<?> proven(Making making, long rate) {
     return trees
         .proving()
@@ -341,14 +341,14 @@ public final class ReplicaSynchronizer {
         .map(record -> {
           if (record.rotSha256() != null || !record.sha256().equals(making.sha256())) {
             throw KintsugiException.of(
-                FailureCode.CORRUPT, "the copy that is shown is not what it should be");
+                FailureCode.CORRUPT, "The primary replica does not match its expected hash");
           }
           return record;
         });
   }
 
-  /// Only of what was published itself is known what it holds; what bears the name now may be
-  /// somebody's next version.
+  /// Records the hash of the new replica. Without the published fingerprint, the path may already
+  /// hold a newer external write, so the file is hashed instead.
   private Future<?> noted(
       Making making, Source source, String path, FileRefreshed told, long rate) {
     var originId = source.originId();

@@ -15,12 +15,12 @@ import io.kintsugi.federation.lookup.FileReplica;
 import io.vertx.core.Future;
 import java.util.List;
 
-/// Has files read where they lie, one at a time on each origin, and what was found kept: other
-/// bytes under the same size and time are rot.
+/// Hashes replicas on their origins and saves the results in the catalog. A different hash for an
+/// unchanged size and modification time marks the replica as corrupt.
 public final class ReplicaVerifier {
   private static final long TIMEOUT_MILLIS = 5_000;
 
-  /// Bytes a second that any place reads.
+  /// The lowest read throughput assumed when computing timeouts.
   private static final long SLOWEST = 1_000_000;
 
   private final RuntimeEnvironment env;
@@ -32,13 +32,13 @@ public final class ReplicaVerifier {
     this.rots = rots;
   }
 
-  /// What the file is known to be after it was read. Fails with CONFLICT (`what=file-changed`) if
-  /// it does not bear this stamp.
+  /// Hashes a file, one at a time per origin, and returns its updated record. Fails with CONFLICT
+  /// (`what=file-changed`) if its fingerprint changed.
   Future<FileRecord> prove(FileReplica seen, long bytesPerSecond) {
     return lanes.run(seen.source().originId(), () -> proveNow(seen, bytesPerSecond));
   }
 
-  /// As [#prove], without waiting for others that are read there.
+  /// Like [#verify], but bypasses the origin's queue.
   Future<FileRecord> proveNow(FileReplica seen, long bytesPerSecond) {
     var originId = seen.source().originId();
     var path = seen.path();
@@ -57,7 +57,7 @@ public final class ReplicaVerifier {
         .onSuccess(rots::proved);
   }
 
-  /// What the file should have is known by the way it was made; it was not read yet.
+  /// Records the hash of a file that was just written, without reading it.
   Future<FileRecord> expect(String originId, String path, FileStamp stamp, String sha256) {
     return env.bus()
         .request(
@@ -65,14 +65,12 @@ public final class ReplicaVerifier {
             new SaveFileRecord(originId, path, stamp, sha256));
   }
 
-  /// Fails while nothing that is found can be kept.
   Future<Void> requireKept() {
     return env.bus()
         .request(CatalogTreeContract.FIND_FILE_RECORDS, new FindFileRecords(List.of()))
         .mapEmpty();
   }
 
-  /// What lies there now.
   Future<FileStamp> look(String originId, String path) {
     return env.bus()
         .request(OriginFileReadContract.FIND_FILE.at(originId), new FindFile(path), TIMEOUT_MILLIS)

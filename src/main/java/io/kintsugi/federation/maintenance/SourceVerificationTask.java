@@ -21,9 +21,10 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// All files of one source of a tree, read one after the other. An origin that falls silent breaks
-/// it off, and it is gone on with from there; no error ever makes it forget a file. What cannot be
-/// read by itself is counted, and holds up nothing.
+/// Verifies the files of one tree source sequentially, keeping a resumable checkpoint.
+///
+/// An origin or catalog outage pauses the task without skipping any file. An individual unreadable
+/// file is counted and skipped.
 final class SourceVerificationTask {
   private static final int PAGE_ITEMS = 200;
   private static final int NAMED_MAX = 10;
@@ -48,7 +49,6 @@ final class SourceVerificationTask {
   private long restUntilNanos;
   private long freeAtNanos;
 
-  /// @param so how far an earlier life came
   SourceVerificationTask(
       TreeMaintenanceContext trees,
       FileMetadataLoader records,
@@ -96,7 +96,6 @@ final class SourceVerificationTask {
     return ended;
   }
 
-  /// Whether it could go on now.
   boolean isIdle() {
     return !running && !ended && trees.env().nanos() - restUntilNanos >= 0;
   }
@@ -109,7 +108,8 @@ final class SourceVerificationTask {
     stopped = true;
   }
 
-  /// Goes on to the end, or until it cannot; then it rests for a while.
+  /// Runs until finished, stopped or failed. A failure is recorded and delays the next run by
+  /// `retryDelay`; the future still succeeds.
   Future<Void> run(Duration rest) {
     running = true;
     error = null;
@@ -172,7 +172,6 @@ final class SourceVerificationTask {
         .onFailure(over::fail);
   }
 
-  /// It was read since this began.
   private boolean isFresh(FileReplica seen) {
     var record = seen.record();
     return record != null && seen.sha256() != null && !record.verified().isBefore(began);
@@ -184,8 +183,8 @@ final class SourceVerificationTask {
     after = within(seen);
   }
 
-  /// One file that cannot be read, or is written to meanwhile, is passed over; fails only if its
-  /// origin tells nothing at all.
+  /// Skips a file that is unreadable or changing. Fails only if the origin or catalog is
+  /// unavailable.
   private Future<Void> read(FileReplica seen) {
     return trees
         .proving()
@@ -202,14 +201,13 @@ final class SourceVerificationTask {
         });
   }
 
-  /// It went, was written to, or cannot be read by itself.
+  /// Returns whether the file was deleted, was modified or is itself unreadable.
   private static boolean isOfOne(KintsugiException failure) {
     return failure.is(FailureCode.NOT_FOUND)
         || failure.is(FailureCode.CONFLICT)
         || OriginFileReadContract.UNREAD.equals(failure.detail("what"));
   }
 
-  /// Fails if the origin tells nothing at all, or nothing can be kept.
   private Future<Void> requireAnswering(FileReplica seen) {
     return trees
         .proving()
@@ -222,7 +220,7 @@ final class SourceVerificationTask {
         .compose(_ -> trees.proving().requireKept());
   }
 
-  /// One that was named already is met again by a walk that goes on from before it.
+  /// Ignores paths already sampled, which a resumed run may encounter again.
   private void missed(String path, String reason) {
     if (named.containsKey(path)) {
       return;
@@ -237,8 +235,7 @@ final class SourceVerificationTask {
     return seen.path().substring(source.path().isEmpty() ? 0 : source.path().length() + 1);
   }
 
-  /// The bound holds for many short files as for a long one. Time that was not used is not saved
-  /// up.
+  /// Enforces the rate limit across files. Idle time does not accumulate credit.
   private void pace(long beganNanos, long sizeBytes, Runnable next) {
     long rate = tree.cared().bytesPerSecond();
     if (rate > 0) {

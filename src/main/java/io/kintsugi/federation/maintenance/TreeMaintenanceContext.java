@@ -9,7 +9,7 @@ import io.kintsugi.federation.registry.TreeRegistry;
 import java.util.ArrayList;
 import java.util.List;
 
-/// What those need who care for the copies in trees.
+/// The collaborators shared by tree verification, healing and mirroring.
 public record TreeMaintenanceContext(
     RuntimeEnvironment env,
     TreeRegistry forest,
@@ -17,10 +17,10 @@ public record TreeMaintenanceContext(
     FileLocator finder,
     ReplicaVerifier proving,
     FileSyncClient refresh) {
-  /// A file of an origin as one of a tree.
+  /// The key under which a tree exposes a file of an origin.
   public record Place(Tree tree, Source source, String key) {}
 
-  /// All trees that show a file; those that mend go first.
+  /// Returns the file's key in every tree that contains it, trees with healing enabled first.
   public List<Place> of(String originId, String path) {
     var found = new ArrayList<Place>();
     for (var tree : forest.known()) {

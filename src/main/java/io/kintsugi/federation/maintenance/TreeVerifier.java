@@ -23,19 +23,18 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Reads all files of trees when it is time, or when somebody asks for it. How far it is is kept in
-/// the catalog, so that the next life goes on from there, and nobody else reads meanwhile.
+/// Runs scheduled and on-demand verification of trees, with one [SourceVerificationTask] per
+/// source. Progress is checkpointed in the catalog under a lease, so a run resumes after a restart
+/// and only one node verifies a tree at a time.
 public final class TreeVerifier {
   private static final Logger LOG = LoggerFactory.getLogger(TreeVerifier.class);
 
-  /// A source that could not go on is tried again so late.
   private static final Duration REST = Duration.ofSeconds(30);
 
   private static final Duration SAVE_EVERY = Duration.ofSeconds(10);
   private static final Duration LOAD_EVERY = Duration.ofMinutes(1);
   private static final long LEASE_MILLIS = 60_000;
 
-  /// A verification under way.
   private record Run(Tree tree, Instant started, List<SourceVerificationTask> walks) {
     Verification told(@Nullable Instant ended) {
       return new Verification(
@@ -82,7 +81,7 @@ public final class TreeVerifier {
           return (Void) null;
         })
         .onFailure(
-            cause -> LOG.debug("verifications not read: {}", KintsugiException.from(cause).text()));
+            cause -> LOG.debug("Failed to load verification progress: error={}", KintsugiException.from(cause).text()));
   }
 
   private @Nullable Verification last(Tree tree) {
@@ -96,7 +95,7 @@ public final class TreeVerifier {
     for (var run : List.copyOf(runs.values())) {
       var tree = wanted.get(run.tree().name());
       if (tree == null || !tree.equals(run.tree())) {
-        // What it is now is gone on with, from where the same sources stood.
+        // The definition changed. Keep the progress, so that unchanged sources resume from it.
         known.put(run.tree().name(), run.told(null));
         runs.remove(run.tree().name());
         run.stop();
@@ -111,7 +110,7 @@ public final class TreeVerifier {
 
   private void meet(Tree tree) {
     if (isWanted(tree)) {
-      // Another node may have ended it since the catalog was read.
+      // Reload first, because another node may have finished the run.
       load()
           .compose(_ ->
               isWanted(tree) && !runs.containsKey(tree.name())
@@ -119,7 +118,7 @@ public final class TreeVerifier {
                   : Future.<Void>succeededFuture())
           .onFailure(cause ->
               LOG.debug(
-                  "tree={} not verified: {}", tree.name(), KintsugiException.from(cause).text()));
+                  "Failed to start verification: tree={} error={}", tree.name(), KintsugiException.from(cause).text()));
     }
   }
 
@@ -128,13 +127,12 @@ public final class TreeVerifier {
     return open(tree) != null || (due != null && !due.isAfter(env.clock().instant()));
   }
 
-  /// One that was begun and has not ended.
   private @Nullable Verification open(Tree tree) {
     var last = last(tree);
     return last != null && last.ended() == null ? last : null;
   }
 
-  /// Begins now; what is under way goes on, and at once.
+  /// Starts a verification, or resumes the running one without waiting for its retry delay.
   public Future<Void> verify(Tree tree) {
     var run = runs.get(tree.name());
     if (run != null && run.tree().equals(tree)) {
@@ -145,7 +143,7 @@ public final class TreeVerifier {
     return (loaded ? Future.<Void>succeededFuture() : load()).compose(_ -> begin(tree, open(tree)));
   }
 
-  /// @param open to be gone on with; null: it begins anew
+  /// @param unfinished the run to resume, or null to start from the beginning
   private Future<Void> begin(Tree tree, @Nullable Verification open) {
     var started = open == null ? env.clock().instant() : open.started();
     var walks = new ArrayList<SourceVerificationTask>();
@@ -158,7 +156,7 @@ public final class TreeVerifier {
     return keep(run.told(null), LEASE_MILLIS)
         .<Void>mapEmpty()
         .onSuccess(_ -> {
-          LOG.info("tree={} is verified since={}", tree.name(), started);
+          LOG.info("Verification running: tree={} startedAt={}", tree.name(), started);
           goOn(run);
         })
         .onFailure(_ -> runs.remove(tree.name(), run));
@@ -192,11 +190,11 @@ public final class TreeVerifier {
     keep(all, 0)
         .onFailure(cause ->
             LOG.warn(
-                "tree={} verified, not kept: {}",
+                "Failed to save verification result: tree={} error={}",
                 all.bucket(),
                 KintsugiException.from(cause).text()));
     LOG.info(
-        "tree={} verified files={} bytes={} unread={} rotten={}",
+        "Verification finished: tree={} files={} bytes={} unreadable={} corrupt={}",
         all.bucket(),
         all.sources().stream().mapToLong(SourceVerified::files).sum(),
         all.sources().stream().mapToLong(SourceVerified::bytes).sum(),
@@ -209,7 +207,7 @@ public final class TreeVerifier {
     keep(run.told(null), LEASE_MILLIS)
         .onFailure(cause -> {
           var failure = KintsugiException.from(cause);
-          LOG.info("tree={} progress not kept: {}", run.tree().name(), failure.text());
+          LOG.info("Failed to save verification progress: tree={} error={}", run.tree().name(), failure.text());
           if ("lease".equals(failure.detail("what")) && runs.remove(run.tree().name(), run)) {
             run.stop();
           }
@@ -227,7 +225,7 @@ public final class TreeVerifier {
     return !runs.isEmpty();
   }
 
-  /// The one under way, or the last; null if there was none.
+  /// Returns the running or most recent verification, or null if there is none.
   public @Nullable Verification told(Tree tree) {
     var run = runs.get(tree.name());
     return run == null ? last(tree) : run.told(null);

@@ -8,19 +8,19 @@ import java.time.Duration;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
-/// When the files of a tree are read again.
+/// Computes when the next verification and the next mirror pass of a tree are due.
 @Pure
 final class VerificationSchedule {
-  /// A tree that was just made is looked at by people first.
+  /// Keeps verification from competing with the first use of a new tree.
   private static final Duration FIRST = Duration.ofHours(1);
 
   private static final Duration EVERY = Duration.ofMinutes(10);
 
   private VerificationSchedule() {}
 
-  /// When it begins; null: only when somebody asks for it.
+  /// Returns null if scheduled verification is disabled.
   ///
-  /// @param last null: there was none
+  /// @param last the latest verification, or null if there is none
   static @Nullable Instant due(Tree tree, @Nullable Verification last) {
     long everyMillis = tree.cared().verifyEveryMillis();
     if (everyMillis == Care.NEVER) {
@@ -33,15 +33,12 @@ final class VerificationSchedule {
     return ended == null ? last.started() : ended.plusMillis(everyMillis);
   }
 
-  /// What was read of an earlier tree of that name says nothing.
+  /// Returns false for a verification of an earlier tree with the same name.
   static boolean isOf(Tree tree, Verification verification) {
     return !verification.started().isBefore(tree.created());
   }
 
-  /// When copies are made equal again.
-  ///
-  /// @param broken the last pass did not come to its end
-  /// @param rest how long what it left is not to be tried; null: it left nothing
+  /// @param retryDelay the shortest backoff among the keys that failed, or null if none did
   static Instant nextPass(Instant ended, boolean broken, @Nullable Duration rest) {
     var pause = broken ? PerKeyBackoff.FIRST : rest == null ? EVERY : rest;
     return ended.plus(pause.compareTo(EVERY) > 0 ? EVERY : pause);

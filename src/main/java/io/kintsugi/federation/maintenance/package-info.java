@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Background hashing, verification, healing and mirroring of the replicas in a tree.
 @NullMarked
 package io.kintsugi.federation.maintenance;
 

@@ -21,30 +21,32 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The bytes of one read on their way from copy to reader, as fast as they are taken. Where a copy
-/// fails, another takes over at the very byte, if both are known by hash to be the same. Where that
-/// is not known, another is read from where this reading began, and goes on if it has the very
-/// bytes that were given out; else the stream breaks off. A copy that falls silent is given up if
-/// another can surely go on, and asked again when the others have failed: it may only have been
-/// slow.
+/// Streams a byte range of a federated file with backpressure, failing over between replicas
+/// mid-read.
+///
+/// A replica with the same hash takes over at the current offset. An unverified replica is read
+/// from the start of the range and takes over only if its prefix matches the bytes already
+/// forwarded. If no replica qualifies, the stream is aborted.
+///
+/// A stalled replica is abandoned only if an identical one exists. It may merely be slow, so it is
+/// retried after the others have failed.
 final class FailoverReadStream {
   private static final Logger LOG = LoggerFactory.getLogger(FailoverReadStream.class);
   private static final Duration LOOK = Duration.ofMillis(500);
 
-  /// What the failure of a copy that was given up for its silence names.
+  /// The `what` detail of the failure raised for a stalled replica.
   static final String SILENT = "silent";
 
   private final RuntimeEnvironment env;
   private final Duration silence;
   private final Deque<FileReplica> spares;
 
-  /// Given up for their silence alone.
   private final Deque<FileReplica> silent = new ArrayDeque<>();
 
-  /// That may be the same, as far as their size tells.
+  /// Replicas that match by size but have not been compared by hash.
   private final Deque<FileReplica> doubtful;
 
-  /// Of all that was given out; null if nobody will ask.
+  /// Null unless failover to an unverified replica is possible.
   private final @Nullable StreamPrefixDigest given;
 
   private final FileRangeResolver.Slice slice;
@@ -53,10 +55,10 @@ final class FailoverReadStream {
   private final RuntimeEnvironment.Timer looking;
   private FileReplica copy;
 
-  /// Of what this copy has in the place of that; null once it goes on from there.
+  /// Non-null while the prefix of an unverified replica is being compared.
   private @Nullable StreamPrefixDigest proof;
 
-  /// Why the copy failed that was given out last.
+  /// The failure of the last replica that supplied data.
   private @Nullable KintsugiException lost;
 
   private @Nullable ByteStreamSource source;
@@ -69,11 +71,9 @@ final class FailoverReadStream {
   private boolean sourceEnded;
   private boolean over;
 
-  /// Begins with the first of some copies that are the same.
-  ///
-  /// @param doubtful others that may be the same, for the case that there is but one of those
-  /// @param silence how long a copy may say nothing while there are others
-  /// @param tee is given the same bytes; null: nobody else wants them
+  /// @param copies identical replicas, in the order to try them
+  /// @param unverifiedReplicas fallbacks, used only if `copies` has a single element
+  /// @param tee receives the same bytes for the offline cache; may be null
   FailoverReadStream(
       RuntimeEnvironment env,
       List<FileReplica> copies,
@@ -93,17 +93,16 @@ final class FailoverReadStream {
     looking = env.every(LOOK, this::look);
   }
 
-  /// Done when the first bytes are here; fails if this copy cannot give them. No other is tried:
-  /// whoever asked may want another one then.
+  /// Opens the first replica and completes when data arrives. Does not fail over, because the
+  /// caller can still choose a different version at this point.
   ///
-  /// @param patient however long it says nothing
+  /// @param waitIndefinitely disables the stall timeout until the first bytes arrive
   Future<Void> begin(boolean patient) {
     waits = patient;
     open();
     return begun.future().onFailure(_ -> close());
   }
 
-  /// Gives the bytes out.
   void into(ByteStreamSink to) {
     sink = to;
     to.done()
@@ -130,7 +129,7 @@ final class FailoverReadStream {
     over = true;
     looking.cancel();
     if (tee != null) {
-      tee.abort("the read was broken off");
+      tee.abort("The read was aborted");
     }
   }
 
@@ -177,7 +176,7 @@ final class FailoverReadStream {
     }
   }
 
-  /// Takes what a copy has in the place of what was given out, and behind that goes on.
+  /// Hashes the candidate's bytes up to the failover offset, and resumes forwarding if they match.
   private void prove(
       int of,
       ByteStreamSource from,
@@ -194,7 +193,7 @@ final class FailoverReadStream {
       }
       heardNanos = env.nanos();
       if (same.failed() || !same.result()) {
-        failed(of, KintsugiException.of(FailureCode.CONFLICT, "it has other bytes"));
+        failed(of, KintsugiException.of(FailureCode.CONFLICT, "The replica differs from the bytes already sent"));
       } else if (mine.seenBytes() < passedBytes) {
         from.resume();
       } else {
@@ -252,7 +251,7 @@ final class FailoverReadStream {
 
   private void flow(ByteStreamSource from) {
     heardNanos = env.nanos();
-    // While a copy is proved its pieces are asked for one by one.
+    // During a prefix comparison, comparePrefix requests the buffers one at a time.
     if (!over && proof == null && sink != null && !sink.writeQueueFull()) {
       from.resume();
     }
@@ -274,11 +273,11 @@ final class FailoverReadStream {
       failed(
           attempt,
           KintsugiException.of(
-              FailureCode.UNAVAILABLE, "other bytes came than the file should have"));
+              FailureCode.UNAVAILABLE, "The replica returned an unexpected number of bytes"));
     }
   }
 
-  /// @param of the attempt that failed; of an earlier one nobody wants to hear
+  /// Fails over or aborts. Failures of earlier attempts are ignored.
   private void failed(int of, KintsugiException failure) {
     var from = source;
     if (of != attempt || from == null || over) {
@@ -298,12 +297,12 @@ final class FailoverReadStream {
       next = doubtful.remove();
       proof = new StreamPrefixDigest(env);
       if (tee != null) {
-        tee.abort("another copy goes on, and may differ in what nobody has compared");
+        tee.abort("The read failed over to an unverified replica");
       }
     }
     if (next == null) {
       LOG.warn(
-          "read broken off origin={} path={} at={} reason={}",
+          "Read aborted: origin={} path={} offset={} error={}",
           copy.source().originId(),
           copy.path(),
           slice.offset() + passedBytes,
@@ -315,7 +314,7 @@ final class FailoverReadStream {
       return;
     }
     LOG.warn(
-        "read goes on elsewhere from={} to={} path={} at={} reason={}",
+        "Read failed over: from={} to={} path={} offset={} error={}",
         copy.source().originId(),
         next.source().originId(),
         copy.path(),
@@ -333,8 +332,8 @@ final class FailoverReadStream {
     return next;
   }
 
-  /// What was given out so far is known to be what the others have too. A file that was written to
-  /// meanwhile may have given out anything.
+  /// Returns whether the forwarded bytes are known to match the identical replicas, which is not
+  /// the case if the file was modified during the read.
   private boolean isTrusted(KintsugiException failure) {
     return copy.sha256() != null && !"file-changed".equals(failure.detail("what"));
   }
@@ -348,7 +347,7 @@ final class FailoverReadStream {
         && !spares.isEmpty()
         && copy.sha256() != null
         && env.nanos() - heardNanos > silence.toNanos()) {
-      failed(attempt, KintsugiException.of(FailureCode.TIMEOUT, "fell silent", "what", SILENT));
+      failed(attempt, KintsugiException.of(FailureCode.TIMEOUT, "The origin stopped sending data", "what", SILENT));
     }
   }
 }

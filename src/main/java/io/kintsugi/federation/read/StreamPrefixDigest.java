@@ -7,9 +7,9 @@ import io.vertx.core.buffer.Buffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 
-/// Bytes that went by, as a running hash: two that agree have seen the same ones.
+/// Running SHA-256 of a stream, used to check that two streams start with the same bytes.
 final class StreamPrefixDigest {
-  /// Less than this is hashed faster than it is handed over.
+  /// Smaller buffers are cheaper to hash on the event loop than to hand to a worker.
   private static final int INLINE_BYTES_MAX = 16 * 1024;
 
   private final RuntimeEnvironment env;
@@ -22,7 +22,7 @@ final class StreamPrefixDigest {
     try {
       digest = MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("every Java has SHA-256", e);
+      throw new IllegalStateException("SHA-256 is not available", e);
     }
   }
 
@@ -47,12 +47,12 @@ final class StreamPrefixDigest {
         });
   }
 
-  /// Done when all that was seen so far is hashed; whoever waits for it holds one piece at a time.
+  /// Completes when all submitted buffers are hashed. Callers wait for it to bound memory use.
   Future<Void> taken() {
     return taken;
   }
 
-  /// Whether another has seen the same bytes; neither may see more until that is told.
+  /// Compares two digests. Neither may be updated until the future completes.
   Future<Boolean> agrees(StreamPrefixDigest other) {
     return Future.all(taken, other.taken)
         .map(_ -> seenBytes == other.seenBytes && MessageDigest.isEqual(sum(), other.sum()));
@@ -62,7 +62,7 @@ final class StreamPrefixDigest {
     try {
       return ((MessageDigest) digest.clone()).digest();
     } catch (CloneNotSupportedException e) {
-      throw new IllegalStateException("SHA-256 can be gone on with", e);
+      throw new IllegalStateException("The SHA-256 provider does not support cloning", e);
     }
   }
 }

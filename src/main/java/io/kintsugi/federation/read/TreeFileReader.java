@@ -27,7 +27,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/// Gives files of a tree out, each from the best copy that there is.
+/// Opens a federated file for reading, trying its replicas in order of origin health, priority and
+/// latency.
 public final class TreeFileReader {
   private static final int TRIES_MAX = 3;
   private static final int COPY_ID_BYTES = 16;
@@ -38,7 +39,7 @@ public final class TreeFileReader {
   private final OfflineCacheClient copies;
   private final Duration silence;
 
-  /// @param silence how long a copy may say nothing while there are others
+  /// @param stallTimeout how long a replica may send nothing before an identical one is tried
   public TreeFileReader(
       RuntimeEnvironment env,
       FileOriginStateCache origins,
@@ -52,8 +53,7 @@ public final class TreeFileReader {
     this.silence = silence;
   }
 
-  /// Under which the bytes of a copy are kept for the time when it cannot be read: as long as its
-  /// stamp is the same they are.
+  /// Returns a replica's key in the offline cache, which changes with its fingerprint.
   public static String copyId(Copy copy) {
     var stamp = copy.stamp();
     var text =
@@ -76,7 +76,7 @@ public final class TreeFileReader {
     return read(tree, wanted, TRIES_MAX);
   }
 
-  /// What changed or went since it was found is found anew.
+  /// Repeats the lookup if the file changed or was deleted before it could be opened.
   private Future<OpenedEntry> read(Tree tree, ReadEntry wanted, int triesLeft) {
     return readOnce(tree, wanted)
         .recover(cause ->
@@ -98,10 +98,7 @@ public final class TreeFileReader {
             return Future.failedFuture(
                 KintsugiException.of(
                     FailureCode.CORRUPT,
-                    "the bytes of "
-                        + wanted.key()
-                        + " changed while its size and time did not, and"
-                        + " there is no sound copy",
+                    "Cannot read " + wanted.key() + ": the file is corrupt and no intact replica exists",
                     "what",
                     "key"));
           }
@@ -109,13 +106,11 @@ public final class TreeFileReader {
         });
   }
 
-  /// A copy to begin with, and the content that is given out then.
-  ///
-  /// @param patient however long the copy says nothing
+  /// A replica to open and the version that it would serve.
   private record Attempt(FileReplica first, FileContentVersion version, boolean patient) {}
 
-  /// Copies that surely are the content that goes first, the nearest before others; then those that
-  /// only may be, each of which then stands for itself.
+  /// Orders verified replicas before unverified ones. An unverified replica is served as a version
+  /// of its own, with its own ETag.
   private List<Attempt> attempts(FileContentVersion version) {
     var attempts = new ArrayList<Attempt>();
     version.copies(true).stream()
@@ -135,7 +130,7 @@ public final class TreeFileReader {
       Map<String, String> failed) {
     if (attempts.isEmpty()) {
       return Future.failedFuture(
-          FileLocator.unknown(tree, "no copy of " + wanted.key() + " can be read now", failed));
+          FileLocator.unknown(tree, "No replica of " + wanted.key() + " is readable", failed));
     }
     var attempt = attempts.getFirst();
     var version = attempt.version();
@@ -175,7 +170,7 @@ public final class TreeFileReader {
         });
   }
 
-  /// Of a part of a file no copy is made.
+  /// Partial reads are not cached.
   private Future<Optional<CacheWriteTee>> tee(
       Entry entry, FileRangeResolver.Slice slice, FileReplica from) {
     long sizeBytes = entry.stamp().sizeBytes();
@@ -187,8 +182,8 @@ public final class TreeFileReader {
             () -> origins.isRemote(from.source().originId()));
   }
 
-  /// Who was only silent is asked once more after all others, and then waited for: where everything
-  /// is slow, nobody would be read otherwise.
+  /// Requeues a stalled replica last and without a stall timeout, so that a read succeeds even if
+  /// every origin is slow.
   private static List<Attempt> further(List<Attempt> attempts, KintsugiException failure) {
     var further = new ArrayList<>(attempts);
     var last = further.removeFirst();

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// The read path of federated buckets: replica selection and mid-stream failover.
 @NullMarked
 package io.kintsugi.federation.read;
 

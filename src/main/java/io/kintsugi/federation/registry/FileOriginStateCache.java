@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// How the origins for plain files fare, as far as was heard.
+/// Caches the health of origins with the `files` role, updated by events and by polling.
 public final class FileOriginStateCache {
   private static final Logger LOG = LoggerFactory.getLogger(FileOriginStateCache.class);
   private static final Duration RELOAD = Duration.ofSeconds(2);
@@ -36,7 +36,7 @@ public final class FileOriginStateCache {
     return load();
   }
 
-  /// Runs whenever one that could not be asked can be again.
+  /// Sets the task to run whenever an unreachable origin becomes reachable.
   public void onWell(Runnable task) {
     onWell = task;
   }
@@ -49,7 +49,6 @@ public final class FileOriginStateCache {
     }
   }
 
-  /// Those that can be asked now.
   public List<String> answering() {
     return states.keySet().stream().filter(id -> silence(id) == null).sorted().toList();
   }
@@ -64,7 +63,7 @@ public final class FileOriginStateCache {
           return (Void) null;
         })
         .recover(cause -> {
-          LOG.debug("origins not read again: {}", KintsugiException.from(cause).text());
+          LOG.debug("Failed to reload file origins: error={}", KintsugiException.from(cause).text());
           return Future.succeededFuture();
         });
   }
@@ -78,21 +77,21 @@ public final class FileOriginStateCache {
     return state != null && !state.kind().equals("local");
   }
 
-  /// Why there is no use in asking this one now; null: ask. One that is unhealthy but answers, as
-  /// after a time of coming and going, may be the only one that has a file.
+  /// Returns why an origin should be skipped, or null if it should be tried. An unhealthy origin
+  /// that currently responds, such as a flapping one, is tried because it may have the only
+  /// replica.
   public @Nullable String silence(String id) {
     var state = states.get(id);
     if (state == null) {
-      return "it is not registered for plain files";
+      return "origin is not registered with role files";
     }
     if (!state.health().equals("unhealthy") || state.consecutiveFailures() == 0) {
       return null;
     }
-    return state.reason() == null ? "it is unhealthy" : state.reason();
+    return state.reason() == null ? "origin is unhealthy" : state.reason();
   }
 
-  /// From which copy to read first: healthy ones before degraded, these before the least bad; then
-  /// priority, then latency.
+  /// Orders replicas by origin health, then priority, then latency.
   public Comparator<FileReplica> nearestFirst() {
     return Comparator.<FileReplica, OriginRank>comparing(this::rank)
         .thenComparingInt(FileReplica::order);

@@ -16,7 +16,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
 
-/// What a tree may be.
+/// Validates a tree definition, normalizes its paths and applies defaults.
 @Pure
 public final class TreeDefinitionValidator {
   private static final int SOURCES_MAX = 16;
@@ -30,9 +30,7 @@ public final class TreeDefinitionValidator {
 
   private TreeDefinitionValidator() {}
 
-  /// The tree with its paths in one form; fails with all that is wrong with it.
-  ///
-  /// @param isKnown whether an origin is registered for plain files
+  /// Throws VALIDATION_ERROR with one detail per invalid field.
   public static PutTree normal(PutTree request, Predicate<String> isKnown) {
     var wrong = new LinkedHashMap<String, String>();
     if (!CONFLICTS.contains(request.conflicts())) {
@@ -48,15 +46,13 @@ public final class TreeDefinitionValidator {
       if (!isKnown.test(source.originId())) {
         wrong.put(
             "sources[" + i + "].origin",
-            "no origin "
-                + source.originId()
-                + " is registered for plain files; register one with role files");
+            "must name an origin with role files, not " + source.originId());
       }
       if (!path.isEmpty() && (path.length() > PATH_CHARS_MAX || !TreePathMapper.isPossible(path))) {
-        wrong.put("sources[" + i + "].path", "is not a path within an origin: " + source.path());
+        wrong.put("sources[" + i + "].path", "is not a valid relative path: " + source.path());
       }
       if (path.toLowerCase(Locale.ROOT).startsWith(".kintsugi")) {
-        wrong.put("sources[" + i + "].path", "is what the store itself keeps there: " + path);
+        wrong.put("sources[" + i + "].path", "is reserved for internal use: " + path);
       }
       sources.add(new Source(source.originId(), path, source.priority()));
     }
@@ -79,7 +75,6 @@ public final class TreeDefinitionValidator {
         request.care());
   }
 
-  /// Of how many copies of a file are waited for.
   private static int copies(PutTree request, Map<String, String> wrong) {
     int most =
         Math.max(1, (int) request.sources().stream().map(Source::originId).distinct().count());
@@ -110,7 +105,7 @@ public final class TreeDefinitionValidator {
     }
     if (care.mirror().equals(Care.EQUAL)
         && request.conflicts().equals(FileContentVersion.KEEP_BOTH)) {
-      wrong.put("mirror", "cannot be equal where conflicts are keep_both: one of two must go");
+      wrong.put("mirror", "cannot be equal when conflicts is keep_both");
     }
     if (care.verifyEveryMillis() != Care.NEVER && care.verifyEveryMillis() < VERIFY_MIN_MILLIS) {
       wrong.put("verify", "must be off or at least an hour");
@@ -125,7 +120,7 @@ public final class TreeDefinitionValidator {
     for (int i = 0; i < sources.size(); i++) {
       var source = sources.get(i);
       if (!places.add(source.originId() + "/" + source.path())) {
-        wrong.put("sources[" + i + "]", "is there twice: " + source.originId());
+        wrong.put("sources[" + i + "]", "duplicates another source on " + source.originId());
       }
     }
     if (writes) {
@@ -133,13 +128,13 @@ public final class TreeDefinitionValidator {
     }
   }
 
-  /// What is written under one key would be another's file as well.
+  /// With nested sources, writing one key would also change another.
   private static void nested(List<Source> sources, Map<String, String> wrong) {
     for (int i = 0; i < sources.size(); i++) {
       var inner = sources.get(i);
       for (var outer : sources) {
         if (TreeOverlapValidator.isWithin(inner, outer) && !inner.path().equals(outer.path())) {
-          wrong.put("sources[" + i + "]", "lies within another source of a tree that writes files");
+          wrong.put("sources[" + i + "]", "is nested in another source of a writable or mirrored tree");
         }
       }
     }

@@ -12,20 +12,19 @@ import java.util.Map;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/// Trees that change files keep to places of their own. Who may change a file next, and what was
-/// deleted, is known of the keys of one tree: another over the same folder would write in between,
-/// and bring back what the first took away.
+/// Ensures that at most one tree modifies any directory.
+///
+/// Write ordering and pending deletes are tracked per tree. A second tree modifying the same files
+/// would race with the first and could resurrect deleted files.
 @Pure
 final class TreeOverlapValidator {
   static final String WHAT = "tree-overlap";
   private static final String HINT =
-      "one tree may write, mend or make equal what lies in a folder: give this one other folders,"
-          + " or switch writes and mirror of one of them off (and let what it deleted reach its"
-          + " origins); a tree that only shows files may lie anywhere";
+      "Only one tree may write, heal or mirror a directory. Choose other directories, or turn off writes and mirror on one tree and wait for its pending changes. Read-only trees may overlap.";
 
   private TreeOverlapValidator() {}
 
-  /// Whether a folder is another one, or lies in it.
+  /// Returns whether `inner` is the same directory as `outer` or below it.
   static boolean isWithin(Source inner, Source outer) {
     return inner.originId().equals(outer.originId())
         && (outer.path().isEmpty()
@@ -33,11 +32,10 @@ final class TreeOverlapValidator {
             || inner.path().startsWith(outer.path() + "/"));
   }
 
-  /// Fails with VALIDATION_ERROR if one folder of a tree that brings files to all of them lies in
-  /// another one, by whichever origins: what is brought to the inner one is new in the outer one,
-  /// and is brought again, until the disk is full.
+  /// Throws VALIDATION_ERROR if one source is inside another, even through different origins. Files
+  /// copied to the inner source would appear as new in the outer one and be copied endlessly.
   ///
-  /// @param root where an origin lies, as it is shown to people
+  /// @param root maps an origin id to its root path or URL
   static void refuseNested(List<Source> sources, UnaryOperator<String> root) {
     for (var inner : sources) {
       for (var outer : sources) {
@@ -45,7 +43,7 @@ final class TreeOverlapValidator {
             && (location(inner, root) + "/").startsWith(location(outer, root) + "/")) {
           var field = "sources[" + sources.indexOf(inner) + "]";
           var why =
-              "lies within another source of a tree that writes files: %s:%s in %s:%s"
+              "is nested in another source of a writable or mirrored tree: %s:%s in %s:%s"
                   .formatted(inner.originId(), inner.path(), outer.originId(), outer.path());
           throw KintsugiException.of(FailureCode.VALIDATION_ERROR, field + " " + why, field, why);
         }
@@ -73,21 +71,20 @@ final class TreeOverlapValidator {
     return null;
   }
 
-  /// Fails with CONFLICT if one of the others, all of which change files, has files of these
-  /// sources.
+  /// Throws CONFLICT if the sources overlap those of another tree that modifies files.
   static void refuse(String name, List<Source> sources, Collection<Tree> changing) {
     for (var other : changing) {
       var shared = other.name().equals(name) ? null : shared(sources, other.sources());
       if (shared != null) {
         throw new KintsugiException(
             FailureCode.CONFLICT,
-            "the tree " + other.name() + " changes the files in " + shared + " already",
+            "Tree " + other.name() + " already modifies the files in " + shared,
             Map.of("what", WHAT, "tree", other.name(), "hint", HINT));
       }
     }
   }
 
-  /// Of trees that change files, what each pair of them has in common, for a person.
+  /// Returns one warning per pair of overlapping trees.
   static List<String> told(List<Tree> changing) {
     var told = new ArrayList<String>();
     for (int i = 0; i < changing.size(); i++) {
@@ -95,7 +92,7 @@ final class TreeOverlapValidator {
         var shared = shared(changing.get(i).sources(), other.sources());
         if (shared != null) {
           told.add(
-              "trees %s and %s both change the files in %s, and may undo what the other did; %s"
+              "Trees %s and %s both modify the files in %s and may undo each other's changes. %s"
                   .formatted(changing.get(i).name(), other.name(), shared, HINT));
         }
       }

@@ -4,15 +4,15 @@ import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.core.Pure;
 import java.nio.charset.StandardCharsets;
 
-/// Keys of a tree as paths on its origins.
+/// Maps the keys of a tree to file paths on its origins.
 @Pure
 public final class TreePathMapper {
-  /// No file system here has longer names.
+  /// The file name limit of the supported file systems.
   private static final int SEGMENT_BYTES_MAX = 255;
 
   private TreePathMapper() {}
 
-  /// Whether a file can bear this key at all. What cannot is not there, whatever origins say.
+  /// Returns whether the key is a valid relative file path. Invalid keys are treated as absent.
   public static boolean isPossible(String key) {
     if (key.isEmpty()) {
       return false;
@@ -29,7 +29,6 @@ public final class TreePathMapper {
     return true;
   }
 
-  /// Where a key lies on an origin.
   public static String of(Source source, String key) {
     return source.path().isEmpty() ? key : source.path() + "/" + key;
   }

@@ -29,13 +29,12 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// All trees, as the catalog has them: they are used as they were last known while it does not
-/// answer.
+/// Creates, updates and deletes tree definitions in the catalog, and caches them so that trees stay
+/// readable during a catalog outage.
 public final class TreeRegistry {
   private static final Logger LOG = LoggerFactory.getLogger(TreeRegistry.class);
   private static final Duration RELOAD = Duration.ofSeconds(10);
 
-  /// An origin that has not told by then is not waited for.
   private static final long TIMEOUT_MILLIS = 5_000;
 
   private final RuntimeEnvironment env;
@@ -56,15 +55,15 @@ public final class TreeRegistry {
     env.every(RELOAD, this::reload);
     return load()
         .recover(cause -> {
-          // A catalog that is not in use yet stops nobody: the trees are read when they are needed.
-          LOG.info("trees not read yet: {}", KintsugiException.from(cause).text());
+          // Do not fail startup if the catalog is not ready. Trees are loaded on demand.
+          LOG.info("Trees not loaded at startup, will retry: error={}", KintsugiException.from(cause).text());
           return Future.succeededFuture();
         });
   }
 
   private void reload() {
     load()
-        .onFailure(cause -> LOG.debug("trees not read: {}", KintsugiException.from(cause).text()));
+        .onFailure(cause -> LOG.debug("Failed to reload trees: error={}", KintsugiException.from(cause).text()));
   }
 
   private Future<Void> load() {
@@ -81,7 +80,7 @@ public final class TreeRegistry {
         });
   }
 
-  /// Whether something that was done to its keys may not have reached each of its origins.
+  /// Returns whether the tree may have writes or deletes that have not reached every origin.
   public boolean mayHaveDeeds(Tree tree) {
     return tree.writes() || withDeeds.contains(tree.name());
   }
@@ -92,14 +91,14 @@ public final class TreeRegistry {
         .toList();
   }
 
-  /// No such trees are made any more; there may be some that were made before.
+  /// New overlaps are rejected, but trees created by earlier versions may still have them.
   private void warn() {
     var now = TreeOverlapValidator.told(changing());
     now.stream().filter(text -> !overlaps.contains(text)).forEach(text -> LOG.warn("{}", text));
     overlaps = now;
   }
 
-  /// One that is not known may have been made by somebody else just now.
+  /// Reloads on a cache miss, because another node may just have created the tree.
   public Future<Tree> find(String name) {
     var tree = trees.get(name);
     if (tree != null) {
@@ -111,12 +110,11 @@ public final class TreeRegistry {
           return found == null
               ? Future.failedFuture(
                   KintsugiException.of(
-                      FailureCode.NOT_FOUND, "no federated bucket " + name, "what", "bucket"))
+                      FailureCode.NOT_FOUND, "Federated bucket " + name + " not found", "what", "bucket"))
               : Future.succeededFuture(found);
         });
   }
 
-  /// As far as they are known.
   public List<Tree> known() {
     return List.copyOf(trees.values());
   }
@@ -127,7 +125,7 @@ public final class TreeRegistry {
   }
 
   public Future<Tree> put(PutTree request) {
-    // One after the other, whatever their names: they are compared.
+    // Serialize updates across all trees, because the overlap check compares them.
     return turns.alone("", "", () -> saved(request));
   }
 
@@ -149,11 +147,11 @@ public final class TreeRegistry {
         .map(tree -> {
           var before = trees.put(tree.name(), tree);
           if (before != null && before.writes()) {
-            // It may have some: the catalog says it when it is asked next.
+            // Assume that intents are pending until the next reload.
             withDeeds.add(tree.name());
           }
           env.bus().publish(TreeContract.TREE_CHANGED, new TreeChanged(tree.name()));
-          LOG.info("tree={} sources={}", tree.name(), tree.sources());
+          LOG.info("Tree saved: tree={} sources={}", tree.name(), tree.sources());
           return tree;
         });
   }
@@ -163,8 +161,8 @@ public final class TreeRegistry {
     return state == null ? originId : state.path();
   }
 
-  /// A folder that is not there is a slip, or on a disk that is not mounted. Of one that the tree
-  /// has already, and of one whose origin is silent, its listings will tell.
+  /// Rejects new sources whose directory is missing, which indicates a typo or an unmounted disk.
+  /// Existing sources and unreachable origins are not checked; listings report their errors.
   private Future<Void> requireDirectories(PutTree request) {
     var before = trees.get(request.name());
     var had =
@@ -188,7 +186,7 @@ public final class TreeRegistry {
                 .onFailure(cause -> {
                   var why = KintsugiException.from(cause);
                   if (OriginFileReadContract.NO_DIRECTORY.equals(why.detail("what"))) {
-                    wrong.put(field, why.text() + " If it is to be new, make it first");
+                    wrong.put(field, why.text() + " To use a new directory, create it first.");
                   }
                 }));
       }
@@ -212,7 +210,7 @@ public final class TreeRegistry {
         .map(done -> {
           trees.remove(name);
           env.bus().publish(TreeContract.TREE_CHANGED, new TreeChanged(name));
-          LOG.info("tree={} forgotten", name);
+          LOG.info("Tree deleted: tree={}", name);
           return done;
         });
   }

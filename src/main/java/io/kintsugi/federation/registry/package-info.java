@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Tree definitions, their validation, and the cached health of their origins.
 @NullMarked
 package io.kintsugi.federation.registry;
 

@@ -11,8 +11,8 @@ import io.kintsugi.federation.lookup.WriteIntentOverlay;
 import java.util.HashSet;
 import java.util.Set;
 
-/// Copies of a key that are not what it shows, as far as is known: whoever replaces or deletes the
-/// key has never seen them, and may not know that they are there.
+/// Finds the replicas of a key that may differ from the content served to clients. A client that
+/// overwrites or deletes the key has never seen them, so they must be backed up first.
 @Pure
 final class ConflictingReplicas {
   private ConflictingReplicas() {}
@@ -41,7 +41,7 @@ final class ConflictingReplicas {
     return strangers;
   }
 
-  /// Those of one size and time are taken for the same before anybody has read them.
+  /// An unhashed replica is assumed to match if size and modification time (in seconds) are equal.
   private static boolean isShown(FileContentVersion.Related copy, FileStamp shown) {
     return switch (copy.relation()) {
       case Copy.CHOSEN, Copy.SAME -> true;

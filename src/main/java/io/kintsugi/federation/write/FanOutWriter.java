@@ -22,20 +22,18 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// One stream of bytes on its way into several drafts, hashed as it passes. It goes as fast as the
-/// slowest of them takes it; one that takes nothing for a while is left out if enough others do.
+/// Copies one byte stream to several staged replicas while hashing it. The slowest replica sets the
+/// rate; a stalled one is dropped if enough others remain.
 final class FanOutWriter {
   private static final Logger LOG = LoggerFactory.getLogger(FanOutWriter.class);
   private static final Duration LOOK = Duration.ofSeconds(1);
   private static final Duration STALL_MAX = Duration.ofSeconds(10);
 
-  /// Less than this is hashed faster than it is handed over.
+  /// Smaller buffers are cheaper to hash on the event loop than to hand to a worker.
   private static final int INLINE_BYTES_MAX = 16 * 1024;
 
-  /// What has come of it.
-  ///
-  /// @param sealed drafts that hold every byte, flushed
-  /// @param failed origins that were left out, and why
+  /// @param sealed the replicas that are complete and flushed
+  /// @param failed the failure reason of each dropped origin, by origin id
   record Filled(String sha256, List<StagedReplica> sealed, Map<String, String> failed) {}
 
   private final RuntimeEnvironment env;
@@ -52,7 +50,6 @@ final class FanOutWriter {
   private boolean hashing;
   private boolean ended;
 
-  /// @param need so many origins at least must get everything
   FanOutWriter(
       RuntimeEnvironment env,
       ByteStreamSource from,
@@ -67,11 +64,11 @@ final class FanOutWriter {
     try {
       digest = MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("every Java has SHA-256", e);
+      throw new IllegalStateException("SHA-256 is not available", e);
     }
   }
 
-  /// Fails, and discards all drafts, if too few of them get everything.
+  /// Fails and discards all staged replicas if fewer than the required origins receive every byte.
   Future<Filled> run() {
     looking = env.every(LOOK, this::look);
     for (var draft : List.copyOf(live)) {
@@ -100,7 +97,7 @@ final class FanOutWriter {
     passedBytes += bytes.length();
     if (passedBytes > sizeBytes) {
       fail(
-          KintsugiException.of(FailureCode.INVALID_REQUEST, "more bytes came than were announced"));
+          KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is longer than its declared size"));
       return;
     }
     BufferLease.keep(bytes);
@@ -129,7 +126,6 @@ final class FanOutWriter {
         });
   }
 
-  /// Takes more as soon as every draft has room.
   private void next() {
     if (isOver() || ended || hashing) {
       return;
@@ -150,7 +146,6 @@ final class FanOutWriter {
     from.fetch(1);
   }
 
-  /// One that takes nothing holds all others up.
   private void look() {
     for (var draft : List.copyOf(live)) {
       var since = stalledSince.get(draft);
@@ -158,7 +153,7 @@ final class FanOutWriter {
           && StagedReplica.origins(live) > need
           && env.nanos() - since > STALL_MAX.toNanos()
           && draft.sink().writeQueueFull()) {
-        drop(draft, KintsugiException.of(FailureCode.TIMEOUT, "it took nothing for 10 s"));
+        drop(draft, KintsugiException.of(FailureCode.TIMEOUT, "The origin accepted no data for 10 s"));
       }
     }
   }
@@ -170,7 +165,7 @@ final class FanOutWriter {
     stalledSince.remove(draft);
     failed.put(draft.originId(), why.text());
     LOG.info(
-        "write goes on without origin={} path={} reason={}",
+        "Dropped origin from write: origin={} path={} error={}",
         draft.originId(),
         draft.path(),
         why.text());
@@ -182,13 +177,13 @@ final class FanOutWriter {
     }
   }
 
-  /// No room anywhere is told apart from nobody being there.
+  /// Preserves STORAGE_ERROR, so that clients can distinguish a full disk from an outage.
   private KintsugiException tooFew(KintsugiException last) {
     var details = new LinkedHashMap<>(failed);
     details.put("what", "origins");
     return new KintsugiException(
         last.is(FailureCode.STORAGE_ERROR) ? FailureCode.STORAGE_ERROR : FailureCode.UNAVAILABLE,
-        "too few origins could take it: " + TreeFileWriter.said(failed),
+        "Too few origins accepted the write: " + TreeFileWriter.said(failed),
         details);
   }
 
@@ -199,7 +194,7 @@ final class FanOutWriter {
     if (passedBytes != sizeBytes) {
       fail(
           KintsugiException.of(
-              FailureCode.INVALID_REQUEST, "fewer bytes came than were announced"));
+              FailureCode.INVALID_REQUEST, "The body is shorter than its declared size"));
       return;
     }
     var sealing = new ArrayList<Future<@Nullable StagedReplica>>();
@@ -223,7 +218,7 @@ final class FanOutWriter {
         });
   }
 
-  /// Nothing of it stays anywhere.
+  /// Cancels the input and discards all staged replicas.
   void stop(KintsugiException why) {
     fail(why);
   }

@@ -5,7 +5,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Supplier;
 
-/// Lets those who change a key do so one after the other. Of other nodes the catalog takes care.
+/// Serializes changes to a key on this node. The catalog serializes them across nodes.
 public final class PerKeyTaskQueue {
   private final Map<String, Future<Void>> last = new HashMap<>();
 

@@ -20,15 +20,14 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// A file that is being written on one origin, and that nobody sees until it is published.
+/// A temporary file on one origin, invisible to readers until it is published.
 ///
-/// @param id names it to the origin
-/// @param sink takes its bytes
+/// @param id the origin's handle for the file
 record StagedReplica(
     RuntimeEnvironment env, Source source, String path, String id, ByteStreamSink sink) {
   private static final Logger LOG = LoggerFactory.getLogger(StagedReplica.class);
 
-  /// @param modified the time that it is to bear; null: that of its writing
+  /// @param modified the modification time to set, or null for the time of writing
   static Future<StagedReplica> begin(
       RuntimeEnvironment env,
       Source source,
@@ -45,7 +44,6 @@ record StagedReplica(
                 env, source, path, begun.draft(), env.streams().connect(begun.into())));
   }
 
-  /// On how many origins these are.
   static int origins(Collection<StagedReplica> drafts) {
     return (int) drafts.stream().map(StagedReplica::originId).distinct().count();
   }
@@ -54,28 +52,28 @@ record StagedReplica(
     return source.originId();
   }
 
-  /// Done when every byte written survives a loss of power.
+  /// Flushes the file to stable storage and returns its size in bytes.
   Future<Long> seal() {
     return env.bus()
         .request(OriginFileWriteContract.SEAL_FILE.at(originId()), new SealFile(id))
         .map(OriginFileWriteContract.SealedFile::sizeBytes);
   }
 
-  /// @param onlyOver null: whatever bears the name is replaced
+  /// @param precondition the expected state of the target path, or null to replace any file
   Future<FileStamp> publish(@Nullable Standing onlyOver) {
     return env.bus()
         .request(OriginFileWriteContract.PUBLISH_FILE.at(originId()), new PublishFile(id, onlyOver))
         .map(FoundFile::stamp);
   }
 
-  /// Nothing of it stays, at the latest when the origin has not heard of it for a while.
+  /// Deletes the temporary file. If the request fails, the origin deletes it after an idle timeout.
   void discard(KintsugiException why) {
     sink.abort(why);
     env.bus()
         .request(OriginFileWriteContract.DISCARD_FILE.at(originId()), new DiscardFile(id))
         .onFailure(cause ->
             LOG.debug(
-                "draft not discarded origin={} path={} reason={}",
+                "Failed to discard staged file: origin={} path={} error={}",
                 originId(),
                 path,
                 KintsugiException.from(cause).text()));

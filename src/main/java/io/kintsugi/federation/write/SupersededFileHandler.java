@@ -7,10 +7,10 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.lookup.FileReplica;
 import io.vertx.core.Future;
 
-/// Files that give way to what was done to their key. What nobody was shown is kept on its origin:
-/// it may be all that somebody has of it.
+/// Backs up and removes files that a write or delete supersedes. Content that clients never saw is
+/// preserved on its origin, because it may be the only copy.
 final class SupersededFileHandler {
-  /// Bytes in a millisecond that any place copies.
+  /// The lowest copy throughput assumed when computing timeouts.
   private static final long SLOWEST = 1_000;
 
   private SupersededFileHandler() {}

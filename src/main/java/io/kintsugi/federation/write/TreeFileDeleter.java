@@ -23,8 +23,8 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Takes keys away from trees: first it is noted that the key is gone, then each file that is there
-/// is removed; what is on silent origins stays noted until they are back.
+/// Deletes keys from a tree. A delete intent (tombstone) is recorded first, then the reachable
+/// replicas are removed. The intent hides replicas on unreachable origins until it is replayed.
 public final class TreeFileDeleter {
   private static final Logger LOG = LoggerFactory.getLogger(TreeFileDeleter.class);
   private static final int KEYS_MAX = 1000;
@@ -53,7 +53,7 @@ public final class TreeFileDeleter {
     TreeWritePreconditions.requireWrites(tree);
     if (request.entries().size() > KEYS_MAX) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "at most " + KEYS_MAX + " keys at once");
+          FailureCode.INVALID_REQUEST, "Cannot delete more than " + KEYS_MAX + " keys per request");
     }
     var entries = request.entries();
     var outcomes = new ArrayList<DeletedEntry>();
@@ -80,7 +80,7 @@ public final class TreeFileDeleter {
         .map(existed -> new DeletedEntry(key, existed, null, null, null))
         .recover(cause -> {
           var why = KintsugiException.from(cause);
-          LOG.warn("tree={} key={} not deleted: {}", tree.name(), key, why.text());
+          LOG.warn("Failed to delete key: tree={} key={} error={}", tree.name(), key, why.text());
           return Future.succeededFuture(
               new DeletedEntry(key, false, why.code().name(), why.text(), why.detail("what")));
         });
@@ -99,14 +99,15 @@ public final class TreeFileDeleter {
             boolean mayBeAlias =
                 tree.conflicts().equals(FileContentVersion.KEEP_BOTH)
                     && !ConflictAliases.stems(key).isEmpty();
-            // What is noted already is noted anew: who deletes again may mean what came since.
+            // Renew an existing tombstone, because a repeated delete also covers files written
+            // since.
             boolean allSilent =
                 tree.sources().stream()
                         .allMatch(source -> copies.silent().containsKey(source.originId()))
                     && !isBuried(copies);
             if (mayBeAlias || allSilent) {
               return Future.failedFuture(
-                  FileLocator.unknown(tree, key + " was not deleted", copies.silent()));
+                  FileLocator.unknown(tree, "Cannot delete " + key, copies.silent()));
             }
           }
           boolean existed = !copies.covering().shown().isEmpty();
@@ -125,7 +126,7 @@ public final class TreeFileDeleter {
         });
   }
 
-  /// Whether it is noted already that the key is gone from all origins that do not tell.
+  /// Returns whether a delete intent already covers every unreachable origin.
   private static boolean isBuried(FileLocator.Copies copies) {
     var deed = copies.deed();
     if (deed == null || !deed.kind().equals(Deed.DELETED)) {
@@ -146,12 +147,12 @@ public final class TreeFileDeleter {
               .onSuccess(_ -> arrived.add(id + "/" + copy.path()))
               .onFailure(cause -> {
                 var why = KintsugiException.from(cause);
-                // Somebody wrote another one there just now, which stays.
+                // An external writer just replaced the file. Keep the new one.
                 if ("file-changed".equals(why.detail("what"))) {
                   arrived.add(id + "/" + copy.path());
                 }
                 LOG.warn(
-                    "tree={} key={} origin={} file is hidden and not removed yet: {}",
+                    "Failed to remove deleted replica, it stays hidden: tree={} key={} origin={} error={}",
                     deed.tree(),
                     deed.key(),
                     id,
@@ -163,7 +164,7 @@ public final class TreeFileDeleter {
             deeds.reached(deed, TreeWritePreconditions.left(deed.places(), arrived), List.of(), 0));
   }
 
-  /// Of a key that is only another name for a copy that differs, that copy is removed.
+  /// If the key is a conflict alias, removes the replicas that it refers to.
   private Future<Boolean> alias(Tree tree, String key) {
     if (!tree.conflicts().equals(FileContentVersion.KEEP_BOTH)) {
       return Future.succeededFuture(false);

@@ -36,11 +36,12 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Takes files into trees: as many copies as the tree wants, and one over each that was there.
+/// Writes a file to a tree: to every source that already has the key, and to further origins until
+/// the replication factor is met.
 ///
-/// All copies are flushed before any is shown. Then the catalog notes what is about to be done, and
-/// from the first copy that bears its name on the old content is not shown any more, wherever it
-/// still lies: whoever dies in between leaves the old content or the new, and never both in turn.
+/// All replicas are staged and flushed first. A write intent is then recorded in the catalog, and
+/// the replicas are published. Once one is published, the intent hides all old replicas, so after a
+/// crash readers see either the old or the new content and never alternate between them.
 public final class TreeFileWriter {
   private static final Logger LOG = LoggerFactory.getLogger(TreeFileWriter.class);
 
@@ -53,7 +54,7 @@ public final class TreeFileWriter {
   private final PerKeyTaskQueue turns;
   private final TreeWriteMetrics figures;
 
-  /// Bodies of which somebody waits to hear what became of them.
+  /// Uploads whose caller is still waiting. An abandoned upload must not be published.
   private final Set<StreamOffer> awaited = new HashSet<>();
 
   public TreeFileWriter(
@@ -101,7 +102,6 @@ public final class TreeFileWriter {
         });
   }
 
-  /// Origins with their reasons, for a person.
   static String said(Map<String, String> reasons) {
     var text = new StringJoiner("; ");
     reasons.forEach((origin, reason) -> text.add(origin + ": " + reason));
@@ -114,18 +114,11 @@ public final class TreeFileWriter {
     details.put("bucket", tree.name());
     return new KintsugiException(
         FailureCode.UNAVAILABLE,
-        "nothing was written: "
-            + tree.name()
-            + " wants "
-            + tree.replicationFactor()
-            + " copies, and "
-            + have
-            + " origins can take one now; "
-            + said(reasons),
+        "Too few origins, nothing was written: " + tree.name() + " requires " + tree.replicationFactor() + " replicas but " + have + " origins are writable; " + said(reasons),
         details);
   }
 
-  /// Begins a draft on each origin that the file goes to; one that cannot is replaced by another.
+  /// Opens a staged replica on each target, substituting spare origins for those that fail.
   private final class Opening {
     private final Tree tree;
     private final PutEntry request;
@@ -203,7 +196,7 @@ public final class TreeFileWriter {
     }
   }
 
-  /// What is flushed on enough origins takes its name.
+  /// Records the write intent and publishes the sealed replicas.
   private final class Publication {
     private final Tree tree;
     private final PutEntry request;
@@ -228,7 +221,7 @@ public final class TreeFileWriter {
           .compose(copies -> {
             if (!awaited.contains(request.body())) {
               throw KintsugiException.of(
-                  FailureCode.CANCELLED, "nobody waits for the file any more");
+                  FailureCode.CANCELLED, "The client abandoned the upload");
             }
             TreeWritePreconditions.require(request.condition(), tree, request.key(), copies);
             leaveOut(copies.silent());
@@ -255,8 +248,8 @@ public final class TreeFileWriter {
               .toList());
     }
 
-    /// What lies on an origin that fell silent since its draft was begun is not known, so that
-    /// nobody could tell it from what would be published there: it was flushed before the deed.
+    /// Drops origins that became unreachable after staging. Their current file is unknown, and the
+    /// staged file predates the intent, so the two could not be distinguished later.
     private void leaveOut(Map<String, String> silent) {
       for (var draft : List.copyOf(drafts)) {
         var why = silent.get(draft.originId());
@@ -300,7 +293,7 @@ public final class TreeFileWriter {
         return reached(deed).map(_ -> stored(copies));
       }
       LOG.warn(
-          "tree={} key={} copies={} of={} written, others failed: {}",
+          "Too few replicas published: tree={} key={} published={} required={} errors={}",
           tree.name(),
           request.key(),
           stood.size(),
@@ -308,25 +301,23 @@ public final class TreeFileWriter {
           said(failed));
       if (stood.isEmpty()) {
         return unsure
-            ? refused("whether it was written is not known yet, and is being found out")
+            ? refused("the outcome is not known yet and will be resolved in the background")
             : deeds.undo(deed).transform(_ -> refused("nothing was written"));
       }
       return copies.seen().isEmpty() && !unsure
           ? takenBack()
               .compose(_ -> deeds.undo(deed))
               .transform(done ->
-                  done.succeeded() ? refused("what was written was taken back") : goesOn(deed))
+                  done.succeeded() ? refused("the write was rolled back") : goesOn(deed))
           : goesOn(deed);
     }
 
-    /// The old content is gone where the new one stands.
+    /// Fails the request but keeps the new content, because the old one can no longer be restored.
     private Future<StoredEntry> goesOn(Deed deed) {
       return reached(deed)
           .transform(_ ->
               refused(
-                  "the new content stands on "
-                      + stood.size()
-                      + " origins and goes on to those that have an old one"));
+                  "the new content was published on " + stood.size() + " origins and will replace the remaining old replicas"));
     }
 
     private Future<StoredEntry> refused(String outcome) {
@@ -336,7 +327,7 @@ public final class TreeFileWriter {
       return Future.failedFuture(
           new KintsugiException(
               FailureCode.UNAVAILABLE,
-              "too few origins took " + request.key() + "; " + outcome + "; " + said(failed),
+              "Too few origins stored " + request.key() + "; " + outcome + "; " + said(failed),
               details));
     }
 

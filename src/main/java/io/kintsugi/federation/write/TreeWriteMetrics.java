@@ -6,7 +6,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 
-/// Counts what is written to trees and taken away, and tells of it about once a second.
+/// Counts writes and deletes in federated buckets.
 public final class TreeWriteMetrics {
   private static final Duration PERIOD = Duration.ofSeconds(1);
 
@@ -31,7 +31,7 @@ public final class TreeWriteMetrics {
     add("deletes_total", 1);
   }
 
-  /// A deed arrived later on an origin that was silent.
+  /// Counts an intent that was applied to a previously unreachable origin.
   void caughtUp() {
     add("places_caught_up_total", 1);
   }

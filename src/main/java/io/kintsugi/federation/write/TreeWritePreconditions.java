@@ -18,7 +18,8 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// On which terms a key may be changed, and what has to be known before it is.
+/// Checks whether a key may be changed, and computes the locations that its write intent must
+/// cover.
 @Pure
 final class TreeWritePreconditions {
   private TreeWritePreconditions() {}
@@ -27,9 +28,7 @@ final class TreeWritePreconditions {
     if (!tree.writes()) {
       throw KintsugiException.of(
           FailureCode.FORBIDDEN,
-          tree.name()
-              + " shows files of several origins and is read-only; it takes writes once its tree"
-              + " says so (writes)",
+          "Federated bucket " + tree.name() + " is read-only. Enable writes in its tree definition.",
           "what",
           "read-only");
     }
@@ -39,15 +38,14 @@ final class TreeWritePreconditions {
     if (!TreePathMapper.isPossible(key)) {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST,
-          "no file can bear the key "
-              + key
-              + ": a part of it is empty, . or .., longer than 255 bytes, or holds a NUL",
+          "Key " + key + " is not a valid file path: a segment is empty, . or .., longer than 255 bytes, or contains NUL",
           "what",
           "key");
     }
   }
 
-  /// Fails with PRECONDITION_FAILED unless what is shown of a key is as its writer expects.
+  /// Evaluates If-Match and If-None-Match. Throws PRECONDITION_FAILED if they do not hold, or
+  /// UNAVAILABLE if the key's state cannot be determined.
   static void require(
       WritePrecondition condition, Tree tree, String key, FileLocator.Copies copies) {
     var match = condition.ifMatch();
@@ -58,7 +56,7 @@ final class TreeWritePreconditions {
     var covering = copies.covering();
     var shown = FileLocator.shown(tree, copies, covering);
     if (covering.inDoubt() || (shown.versions().isEmpty() && !shown.silent().isEmpty())) {
-      throw FileLocator.unknown(tree, "whether " + key + " exists is unknown", copies.silent());
+      throw FileLocator.unknown(tree, "Cannot determine whether " + key + " exists", copies.silent());
     }
     var etag =
         shown.versions().isEmpty() ? null : shown.versions().getFirst().entry(key, null).etag();
@@ -72,9 +70,9 @@ final class TreeWritePreconditions {
     }
   }
 
-  /// Where a deed has to arrive: wherever the key is, may be, or is to be.
+  /// Returns every location where the key exists, may exist or will be written.
   ///
-  /// @param remembered what is known of files on origins that are silent
+  /// @param lastKnownFiles the catalog records of the key on unreachable origins
   static List<Place> places(
       Tree tree,
       String key,
@@ -98,7 +96,8 @@ final class TreeWritePreconditions {
     return places;
   }
 
-  /// What lay on a silent origin, if that was what the key shows; null: nobody knows.
+  /// Returns the fingerprint of the file on an unreachable origin if it is known to hold content
+  /// that clients have seen, otherwise null.
   private static @Nullable FileStamp known(
       Tree tree,
       FileLocator.Copies copies,
@@ -120,8 +119,7 @@ final class TreeWritePreconditions {
         .orElse(null);
   }
 
-  /// What is left of the places of a deed that has arrived on some: nothing can be left where
-  /// nothing was.
+  /// Returns the locations still to be updated. Locations known to be empty need no update.
   static List<Place> left(List<Place> places, Set<String> reachedPaths) {
     return places.stream()
         .filter(place -> !place.seen() || place.stamp() != null)

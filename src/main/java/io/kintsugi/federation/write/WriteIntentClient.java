@@ -32,7 +32,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// What was done to keys and has not reached every origin, as the catalog has it.
+/// Reads and updates write intents in the catalog. An intent records a write or delete until it has
+/// been applied to every origin of the tree.
 public final class WriteIntentClient {
   private static final Logger LOG = LoggerFactory.getLogger(WriteIntentClient.class);
 
@@ -44,7 +45,8 @@ public final class WriteIntentClient {
     this.forest = forest;
   }
 
-  /// By key. A tree that has any cannot be shown without: what was deleted would be back.
+  /// Returns the pending intents by key. A catalog outage fails the lookup if the tree may have
+  /// intents, because deleted files would otherwise reappear.
   public Future<Map<String, Deed>> of(Tree tree, List<String> keys) {
     if (keys.isEmpty()) {
       return Future.succeededFuture(Map.of());
@@ -60,7 +62,7 @@ public final class WriteIntentClient {
           if (forest.mayHaveDeeds(tree)) {
             return Future.failedFuture(cause);
           }
-          LOG.debug("what was done to keys was not read: {}", KintsugiException.from(cause).text());
+          LOG.debug("Failed to load write intents: error={}", KintsugiException.from(cause).text());
           return Future.succeededFuture(Map.of());
         });
   }
@@ -69,7 +71,7 @@ public final class WriteIntentClient {
     return of(tree, List.of(key)).map(deeds -> deeds.get(key));
   }
 
-  /// Where a deed has to arrive, and what is known to lie on those that are silent.
+  /// Returns the locations for a new intent, using catalog records for unreachable origins.
   Future<List<Place>> places(
       Tree tree, String key, FileLocator.Copies copies, Set<Source> targets) {
     var silent =
@@ -91,7 +93,7 @@ public final class WriteIntentClient {
     return open(tree, key, Deed.WRITTEN, sha256, sizeBytes, true, places);
   }
 
-  /// From here on the key is gone, whatever the origins still have.
+  /// Records a tombstone. From then on the key counts as deleted, whatever the origins contain.
   Future<Deed> deleted(Tree tree, String key, List<Place> places) {
     return open(tree, key, Deed.DELETED, null, 0, false, places);
   }
@@ -122,9 +124,7 @@ public final class WriteIntentClient {
                 env.processId()));
   }
 
-  /// The deed has come so far. While no place is left it is over.
-  ///
-  /// @param restMillis for how long nobody is to look after what is left
+  /// Stores the locations that remain to be updated, or completes the intent if there are none.
   Future<EmptyResponse> reached(
       Deed deed, List<Place> left, List<SaveFileRecord> written, long restMillis) {
     var call =

@@ -32,14 +32,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Brings to origins that were silent what was done meanwhile: removes what was deleted, replaces
-/// what was overwritten. What is not surely the old file stays, and is shown. It also finds out
-/// what became of writings whose process died.
+/// Applies pending writes and deletes to origins that were unreachable, and resolves writes that a
+/// crash interrupted. A file that may be newer than the intent is left in place and stays visible.
 public final class WriteIntentReplayer {
   private static final Logger LOG = LoggerFactory.getLogger(WriteIntentReplayer.class);
   private static final Duration PERIOD = Duration.ofSeconds(30);
 
-  /// What could not be done is tried again after that.
   private static final Duration REST = Duration.ofMinutes(5);
 
   private static final int DEEDS_AT_ONCE = 50;
@@ -88,7 +86,7 @@ public final class WriteIntentReplayer {
     busy = true;
     again = false;
     round()
-        .onFailure(cause -> LOG.debug("not tended: {}", KintsugiException.from(cause).text()))
+        .onFailure(cause -> LOG.debug("Write intent replay failed: error={}", KintsugiException.from(cause).text()))
         .onComplete(_ -> {
           busy = false;
           if (again) {
@@ -114,8 +112,8 @@ public final class WriteIntentReplayer {
                 : each(claimed.deeds().iterator()).compose(_ -> round()));
   }
 
-  /// Nobody works any more on what an earlier life left open; whether it took place may be known
-  /// with each origin that tells again.
+  /// Makes intents left open by an earlier process claimable. Repeated whenever an origin recovers,
+  /// because it may reveal their outcome.
   private Future<Void> release() {
     var life = env.processId();
     if (released || life == null) {
@@ -142,7 +140,7 @@ public final class WriteIntentReplayer {
                 () -> finder.copies(tree, deed.key()).compose(now -> tend(tree, now, deed))))
         .recover(cause -> {
           LOG.warn(
-              "tree={} key={} not brought to every origin yet: {}",
+              "Failed to replay write intent: tree={} key={} error={}",
               deed.tree(),
               deed.key(),
               KintsugiException.from(cause).text());
@@ -163,10 +161,10 @@ public final class WriteIntentReplayer {
       }
       boolean tookPlace = WriteIntentOverlay.tookPlace(deed, now.seen());
       LOG.info(
-          "tree={} key={} writing that was broken off {}",
+          "Resolved interrupted write: tree={} key={} outcome={}",
           deed.tree(),
           deed.key(),
-          tookPlace ? "goes on: a copy of it stands" : "left the old content");
+          tookPlace ? "roll-forward" : "roll-back");
       if (!tookPlace) {
         return deeds.undo(deed).mapEmpty();
       }
@@ -174,7 +172,7 @@ public final class WriteIntentReplayer {
     return new Rest(tree, now, deed).bring();
   }
 
-  /// Copies that are not older than the deed.
+  /// Returns the replicas that the intent does not supersede.
   private static List<FileReplica> later(Deed deed, FileLocator.Copies now) {
     return now.seen().stream()
         .filter(copy -> {
@@ -185,7 +183,7 @@ public final class WriteIntentReplayer {
         .toList();
   }
 
-  /// What is left of one deed.
+  /// One attempt to apply an intent to its remaining locations.
   private final class Rest {
     private final Tree tree;
     private final FileLocator.Copies now;
@@ -212,7 +210,7 @@ public final class WriteIntentReplayer {
             .reached(deed, left, written, REST.toMillis())
             .map(_ -> {
               if (left.isEmpty()) {
-                LOG.info("tree={} key={} {} on every origin", deed.tree(), deed.key(), deed.kind());
+                LOG.info("Write intent applied to all origins: tree={} key={} kind={}", deed.tree(), deed.key(), deed.kind());
                 deeds.tell(deed.tree(), deed.key(), EntryChanged.SETTLED);
               }
               return null;
@@ -231,10 +229,10 @@ public final class WriteIntentReplayer {
       }
       var copy = copy(place);
       if (copy == null || !WriteIntentOverlay.covers(place, deed.made(), copy.stamp())) {
-        // Nothing is there, or what somebody put there since.
+        // The file is absent or was written externally after the intent.
         return Future.succeededFuture();
       }
-      // That it bears an older time is too little to destroy what nobody here has ever seen.
+      // An older timestamp alone does not justify destroying a file that was never observed.
       boolean keep = !WriteIntentOverlay.isKnown(place, copy.stamp());
       var brought =
           deed.kind().equals(Deed.DELETED)
@@ -245,7 +243,7 @@ public final class WriteIntentReplayer {
           .recover(cause -> {
             left.add(place);
             LOG.warn(
-                "tree={} key={} origin={} old file is hidden and still there: {}",
+                "Failed to update stale replica, it stays hidden: tree={} key={} origin={} error={}",
                 deed.tree(),
                 deed.key(),
                 place.originId(),
@@ -273,7 +271,7 @@ public final class WriteIntentReplayer {
       return null;
     }
 
-    /// Only the content that was written then takes the place of the old one.
+    /// Replaces an old replica with exactly the content recorded in the intent.
     private Future<Void> replace(Source source, FileReplica old, boolean keep) {
       var donors =
           later(deed, now).stream()
@@ -281,7 +279,7 @@ public final class WriteIntentReplayer {
               .iterator();
       var none =
           KintsugiException.of(
-              FailureCode.UNAVAILABLE, "no copy of what replaces it can be read now");
+              FailureCode.UNAVAILABLE, "No replica of the new content is readable");
       return filled(source, old, donors, none)
           .compose(draft ->
               (keep ? SupersededFileHandler.keep(env, old) : Future.succeededFuture())
@@ -298,7 +296,7 @@ public final class WriteIntentReplayer {
                   }));
     }
 
-    /// A draft that holds what was written then, out of the first copy that has it.
+    /// Stages a copy of the first donor whose hash matches the intent.
     private Future<StagedReplica> filled(
         Source source, FileReplica old, Iterator<FileReplica> donors, KintsugiException last) {
       if (!donors.hasNext()) {
@@ -321,7 +319,7 @@ public final class WriteIntentReplayer {
             if (!copied.sha256().equals(deed.sha256())) {
               throw KintsugiException.of(
                   FailureCode.CONFLICT,
-                  "what stands on " + from.source().originId() + " is not what was written");
+                  "The replica on " + from.source().originId() + " does not match the write intent");
             }
             return null;
           });

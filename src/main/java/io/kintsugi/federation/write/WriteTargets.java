@@ -14,12 +14,11 @@ import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// Where a file is to be written: to every source that has the key, lest an old copy stays there,
-/// and to others, the preferred ones first.
+/// Selects the sources that a file is written to.
 ///
-/// @param must sources that have the key
-/// @param spare others, one of each origin, the best first
-/// @param refused origins that cannot take it, and why
+/// @param required sources that have the key and must be overwritten to avoid stale replicas
+/// @param spare further candidates, one per origin, ordered by priority and then health
+/// @param rejected the reason why each unusable origin was excluded, by origin id
 @Pure
 record WriteTargets(List<Source> must, List<Source> spare, Map<String, String> refused) {
   WriteTargets {
@@ -27,8 +26,7 @@ record WriteTargets(List<Source> must, List<Source> spare, Map<String, String> r
     spare = List.copyOf(spare);
   }
 
-  /// @param states null: not registered for plain files
-  /// @param silent origins that did not tell whether they have the key, and why
+  /// @param states returns null for an origin that is not registered with the `files` role
   static WriteTargets of(
       Tree tree,
       Function<String, @Nullable OriginState> states,
@@ -65,23 +63,23 @@ record WriteTargets(List<Source> must, List<Source> spare, Map<String, String> r
   private static @Nullable String refusal(
       @Nullable OriginState state, @Nullable String silent, long sizeBytes) {
     if (state == null) {
-      return "it is not registered for plain files";
+      return "origin is not registered with role files";
     }
     if (silent != null) {
       return silent;
     }
     if (state.health().equals("unhealthy")) {
-      return state.reason() == null ? "it is unhealthy" : state.reason();
+      return state.reason() == null ? "origin is unhealthy" : state.reason();
     }
     for (var flag :
         List.of(OriginState.READ_ONLY, OriginState.FULL, OriginState.DRAINING, OriginState.HUNG)) {
       if (state.flags().contains(flag)) {
-        return "it is " + flag;
+        return "origin is " + flag;
       }
     }
-    // A place that does not tell how large it is may have room.
+    // A backend that does not report its capacity is assumed to have space.
     return state.totalBytes() > 0 && state.freeBytes() < sizeBytes
-        ? "it has " + state.freeBytes() + " bytes left"
+        ? "origin has only " + state.freeBytes() + " bytes free"
         : null;
   }
 }

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// The write path of federated buckets: staged replicas, write intents and their replay.
 @NullMarked
 package io.kintsugi.federation.write;
 

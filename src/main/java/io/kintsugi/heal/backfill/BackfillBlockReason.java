@@ -3,7 +3,7 @@ package io.kintsugi.heal.backfill;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What holds the rebuild of absent origins up.
+/// Tracks why the shards of origins that are out cannot be rebuilt elsewhere.
 public final class BackfillBlockReason {
   public static final String NO_SPARE_DOMAIN = "NO_SPARE_DOMAIN";
   static final String TOO_MANY_ABSENT = "TOO_MANY_ABSENT";
@@ -13,7 +13,7 @@ public final class BackfillBlockReason {
   private @Nullable String code;
   private @Nullable String message;
 
-  /// How many origins are absent and hold a shard that lies on none but these.
+  /// Returns the number of out origins that hold a shard available on no other origin.
   int needed() {
     return needed;
   }
@@ -34,7 +34,7 @@ public final class BackfillBlockReason {
     return message;
   }
 
-  /// Takes note of how it stands; true if that is something else than before.
+  /// Records the result of a sweep and returns whether the reason changed.
   boolean meet(BackfillScheduler.Rebuilds found, List<String> absent) {
     var before = message;
     needed = found.needed();
@@ -43,13 +43,13 @@ public final class BackfillBlockReason {
       code = TOO_MANY_ABSENT;
       segments = found.held();
       message =
-          "%s: %d origins are absent at once (%s), more than %s can lose: nothing of them is rebuilt"
+          "%s: %d origins are out (%s), which exceeds the redundancy of %s; restore an origin to resume rebuilding"
               .formatted(code, needed, who, count(segments));
     } else if (found.waiting() > 0) {
       code = NO_SPARE_DOMAIN;
       segments = found.waiting();
       message =
-          "%s: %s without a shard (absent: %s) and no failure domain free for it"
+          "%s: cannot rebuild shards of %s (origins out: %s); add an origin in another failure domain"
               .formatted(code, count(segments), who);
     } else {
       code = null;

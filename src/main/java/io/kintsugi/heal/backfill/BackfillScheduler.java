@@ -14,23 +14,24 @@ import java.util.function.BooleanSupplier;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
-/// Has rows opened for all segments that lack a shard because of absent origins, or have one twice,
-/// a page at a time.
+/// Pages through all segments and queues heal tasks for those that have a shard on an out origin or
+/// an excess copy of a shard.
 final class BackfillScheduler {
   private static final int PAGE_SEGMENTS = 2_000;
 
   private final RuntimeEnvironment env;
   private final BooleanSupplier over;
 
-  /// @param over nobody wants to know any more
   BackfillScheduler(RuntimeEnvironment env, BooleanSupplier over) {
     this.env = env;
     this.over = over;
   }
 
-  /// What a walk over all segments came to.
+  /// Segment counts of one sweep.
   ///
-  /// @param needed how many absent origins hold a shard that lies on none but these
+  /// @param waiting segments without a spare failure domain
+  /// @param blocked segments with more origins out than their parity covers
+  /// @param needed the number of out origins that hold a shard available nowhere else
   record Rebuilds(long opened, long waiting, long held, int needed) {
     static final Rebuilds NONE = new Rebuilds(0, 0, 0, 0);
 
@@ -40,14 +41,13 @@ final class BackfillScheduler {
     }
   }
 
-  /// What a walk over all segments came to.
   record Trims(long opened, long skipped) {
     Trims plus(TrimsOpened page) {
       return new Trims(opened + page.opened(), skipped + page.skipped());
     }
   }
 
-  /// @param known told how many of the origins are needed, before any row is opened
+  /// @param onNeededCount receives the number of needed origins before any task is queued
   Future<Rebuilds> rebuilds(List<String> absent, List<Spot> spots, IntConsumer known) {
     return env.bus()
         .request(CatalogOutageContract.FIND_NEEDED, new FindNeeded(absent))

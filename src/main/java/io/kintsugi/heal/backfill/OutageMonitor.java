@@ -41,18 +41,21 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Watches which origins are away, notes it in the catalog, and has their shards rebuilt elsewhere
-/// once they count as absent, or trimmed once they are back.
+/// Tracks origin outages and stores them in the catalog. Queues rebuilds for the shards of origins
+/// that are out, and removal of the excess copies after such an origin returns.
+///
+/// [OutagePolicy] decides when an origin is down, out or recovered. A sweep is one pass over all
+/// segments that queues the resulting heal tasks.
 public final class OutageMonitor {
   private static final Logger LOG = LoggerFactory.getLogger(OutageMonitor.class);
   private static final Duration LOOK = Duration.ofSeconds(2);
   private static final Duration TRIMS_LATER = Duration.ofSeconds(30);
   private static final Duration TRIMS_AGAIN = Duration.ofMinutes(10);
 
-  /// Without news all segments are gone through again, for what a look did not see.
+  /// Sweeps repeat at this interval even without changes, in case a check missed one.
   private static final Duration SWEEP_AGAIN = Duration.ofMinutes(30);
 
-  /// Where only the room changes, walks are so far apart at least.
+  /// Applies unless the set of out origins has changed.
   private static final Duration SWEEP_PAUSE = Duration.ofSeconds(10);
 
   private final RuntimeEnvironment env;
@@ -71,10 +74,10 @@ public final class OutageMonitor {
   private Instant sweptAt = Instant.EPOCH;
   private boolean trimsDue = true;
 
-  /// What a life before this one was about to trim is looked for, but not at the very start.
+  /// The first trim runs shortly after startup, to finish the work of the previous process.
   private Instant trimsFrom = Instant.MAX;
 
-  /// It is known how many absent origins are needed.
+  /// Whether the needed-origin count in `blockReason` matches the current set of out origins.
   private boolean sure;
 
   private boolean known;
@@ -82,11 +85,10 @@ public final class OutageMonitor {
   private boolean sweeping;
   private boolean closed;
 
-  /// What a sweep depends on: there is reason for another one when it is not what it was.
+  /// The state a sweep depends on. A change triggers another sweep.
   private record Occasion(Set<String> absent, Set<String> usable, long rebuildAfterMillis) {}
 
-  /// @param wake called when rows were opened
-  /// @param removed origins that are no longer missed
+  /// @param removed matches origins that were removed from the pool
   public OutageMonitor(RuntimeEnvironment env, Runnable wake, Predicate<String> removed) {
     this.env = env;
     this.wake = wake;
@@ -110,14 +112,14 @@ public final class OutageMonitor {
     look();
   }
 
-  /// Whether the shards on an origin count as absent for a segment of this layout: not if more
-  /// origins are absent than it could bear to lose.
+  /// Returns whether shards on the origin should be rebuilt elsewhere. This is false when more
+  /// origins are out than the layout's parity covers.
   public boolean isAbsent(String originId, ErasureLayout layout) {
     var state = states.get(originId);
     return sure && state != null && state.isAbsent() && stall.needed() <= layout.m();
   }
 
-  /// Whether nothing speaks against relying on an origin for good.
+  /// Returns whether the origin has no ongoing outage, including the stabilization period.
   public boolean isSettled(String originId) {
     return known && !noted.containsKey(originId);
   }
@@ -135,8 +137,8 @@ public final class OutageMonitor {
         away, stall.code(), stall.segments(), stall.message(), env.clock().instant());
   }
 
-  /// What is wrong, for a person; null if nothing is held up, and nobody is missed of whom nobody
-  /// else tells.
+  /// Describes a blocked backfill or origins missing from the configuration; null if there is
+  /// neither.
   public @Nullable String complaint() {
     var heldUp = stall.message();
     if (heldUp != null || origins.isEmpty()) {
@@ -147,8 +149,7 @@ public final class OutageMonitor {
     missed.removeIf(removed);
     return missed.isEmpty()
         ? null
-        : "origins that hold shards are not named in the configuration: "
-            + String.join(", ", missed);
+        : "origins that hold shards are missing from the configuration: " + String.join(", ", missed);
   }
 
   public Future<AbsenceReport> setLost(SetLost request) {
@@ -158,12 +159,12 @@ public final class OutageMonitor {
           var stretch = seen.get(id);
           if (stretch == null && !noted.containsKey(id)) {
             throw KintsugiException.of(
-                FailureCode.NOT_FOUND, "there is no origin " + id, "what", "origin");
+                FailureCode.NOT_FOUND, "Origin " + id + " does not exist", "what", "origin");
           }
           if (request.lost() && stretch != null && stretch.here()) {
             throw KintsugiException.of(
                 FailureCode.CONFLICT,
-                "origin " + id + " is here: what answers is not lost",
+                "Cannot mark origin " + id + " as lost: it is responding. Drain it instead.",
                 "what",
                 "origin");
           }
@@ -174,13 +175,13 @@ public final class OutageMonitor {
         })
         .compose(rows -> {
           learn(rows);
-          LOG.info("origin={} declared lost={}", request.originId(), request.lost());
+          LOG.info("Lost mark changed origin={} lost={}", request.originId(), request.lost());
           return look();
         })
         .map(_ -> report());
   }
 
-  /// Looks at all origins now. Fails never: what could not be found out is found out next time.
+  /// Checks all origins. Never fails; the next check retries.
   Future<Void> look() {
     if (closed || looking || policy == null) {
       return Future.succeededFuture();
@@ -191,7 +192,7 @@ public final class OutageMonitor {
         .compose(found -> judge(found.origins()))
         .onComplete(_ -> looking = false)
         .recover(cause -> {
-          LOG.debug("origins not looked at: {}", KintsugiException.from(cause).text());
+          LOG.debug("Failed to check origins for outages error={}", KintsugiException.from(cause).text());
           return Future.succeededFuture();
         });
   }
@@ -204,7 +205,7 @@ public final class OutageMonitor {
           return env.bus().request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows());
         })
         .map(rows -> {
-          // What no configuration names any more is away like what does not answer.
+          // Start with all origins down, so that those missing from the configuration stay down.
           var now = env.clock().instant();
           var all = new HashMap<String, Stretch>();
           for (var row : rows.rows()) {
@@ -258,12 +259,12 @@ public final class OutageMonitor {
         });
   }
 
-  /// One that never bore a marker of ours holds nothing that could be missed.
+  /// An origin that never had this cluster's marker holds no shards.
   private static boolean isEnrolled(OriginState origin) {
     return origin.incarnation() != null;
   }
 
-  /// Here is what can be read; that it takes no writes is another matter.
+  /// An origin is up if it is readable, even if it rejects writes.
   private static boolean isHere(OriginState origin) {
     boolean responses = origin.health().equals("healthy") || origin.health().equals("degraded");
     return responses && origin.marker().equals("ours");
@@ -272,10 +273,10 @@ public final class OutageMonitor {
   private void become(Decision decision, HealPolicy policyNow) {
     states = decision.states();
     var worth = new TreeMap<String, State>();
-    // That one comes and goes is told by its health; here it is away until it has stayed.
+    // Treat RETURNING as down so that a flapping origin publishes only one event.
     states.forEach((id, state) -> worth.put(id, state == State.RETURNING ? State.AWAY : state));
     if (!worth.equals(told)) {
-      LOG.info("origins away={}", worth);
+      LOG.info("Origin outages changed states={}", worth);
       told = worth;
       publish();
     }
@@ -315,19 +316,19 @@ public final class OutageMonitor {
             wake.run();
           })
           .onFailure(cause ->
-              LOG.info("segments not gone through: {}", KintsugiException.from(cause).text()))
+              LOG.info("Backfill sweep failed error={}", KintsugiException.from(cause).text()))
           .onComplete(_ -> sweeping = false);
     }
   }
 
-  /// Whether one can be built on: one that comes and goes must not start a walk each time.
+  /// Requires stability, so that a flapping origin does not trigger a sweep on every transition.
   private boolean isUsable(OriginState origin) {
     return OriginRank.takesShards(origin)
         && isSettled(origin.id())
         && !origin.flags().contains(OriginState.DRAINING);
   }
 
-  /// Nothing is trimmed while anything is absent.
+  /// Excess copies are kept while any origin is out.
   private boolean isTrimDue(Instant now, Set<String> absent) {
     return trimsDue && absent.isEmpty() && !now.isBefore(trimsFrom);
   }
@@ -368,11 +369,11 @@ public final class OutageMonitor {
     return sweep
         .trims()
         .map(found -> {
-          // What is damaged and twice at once is mended first.
+          // Damaged segments were skipped; trim them after they have been healed.
           trimsDue = found.skipped() > 0;
           trimsFrom = env.clock().instant().plus(TRIMS_AGAIN);
           if (found.opened() > 0) {
-            LOG.info("segments with a shard twice={}", found.opened());
+            LOG.info("Queued removal of excess shard copies segments={}", found.opened());
           }
           return null;
         });
@@ -380,12 +381,12 @@ public final class OutageMonitor {
 
   private void meet(BackfillScheduler.Rebuilds found, List<String> absent) {
     if (found.opened() > 0) {
-      LOG.info("segments to rebuild elsewhere={} absent={}", found.opened(), absent);
+      LOG.info("Queued backfill segments={} outOrigins={}", found.opened(), absent);
     }
     if (stall.meet(found, absent)) {
       var message = stall.message();
       if (message == null) {
-        LOG.info("nothing holds up the rebuild of absent origins any more");
+        LOG.info("Backfill is no longer blocked");
       } else {
         LOG.warn("{}", message);
       }

@@ -13,22 +13,24 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// Which origins count as absent, decided from what is seen of them and what was noted before.
+/// Decides from observed availability and stored outages whether each origin is down, out or
+/// recovered.
 ///
-/// An origin that comes and goes is neither: it is absent only once it has not been back for good
-/// for `rebuild_after` and did not answer once in the last minute of it, and it is back only once
-/// it has stayed for a while.
+/// An origin is out once its outage has lasted `rebuild_after` and it has been continuously down
+/// for the last minute. The outage ends after five minutes of continuous uptime. Both periods are
+/// capped at `rebuild_after`. A flapping origin therefore neither triggers rebuilds nor counts as
+/// recovered.
 @Pure
 final class OutagePolicy {
-  /// So long it must have been away without a break, as this process itself has seen.
+  /// This process must have observed the downtime itself.
   private static final Duration UNBROKEN_MAX = Duration.ofMinutes(1);
 
-  /// So long it must stay to be back for good.
   private static final Duration SETTLING_MAX = Duration.ofMinutes(5);
 
   private OutagePolicy() {}
 
-  /// What an origin is taken for; one that is simply here is nothing of these.
+  /// Outage state: AWAY is down, ABSENT is out, LOST was marked by an operator, and RETURNING is up
+  /// but not yet stable.
   enum State {
     AWAY,
     ABSENT,
@@ -40,13 +42,13 @@ final class OutagePolicy {
     }
   }
 
-  /// Since when an origin has been here, or away, without a break.
+  /// An uninterrupted period of uptime or downtime.
   record Stretch(boolean here, Instant since) {}
 
-  /// What follows.
+  /// The new outage states.
   ///
-  /// @param away to be noted, each with what it is taken for
-  /// @param back to be forgotten
+  /// @param ongoing outages to store
+  /// @param recovered origins whose stored outage should be deleted
   record Decision(Map<String, State> states, List<Absence> away, List<String> back) {
     Decision {
       states = Map.copyOf(states);
@@ -54,14 +56,13 @@ final class OutagePolicy {
       back = List.copyOf(back);
     }
 
-    /// Whether the catalog does not know this yet.
     boolean isNews(Map<String, Absence> noted) {
       return !back.isEmpty()
           || away.stream().anyMatch(absence -> !absence.equals(noted.get(absence.originId())));
     }
   }
 
-  /// What is seen now, as stretches: a stretch goes on while nothing changes.
+  /// Starts a new period for every origin whose availability changed.
   static Map<String, Stretch> stretches(
       Map<String, Stretch> before, Map<String, Boolean> here, Instant now) {
     var stretches = new HashMap<String, Stretch>();
@@ -72,7 +73,6 @@ final class OutagePolicy {
     return stretches;
   }
 
-  /// @param noted by origin, as the catalog has it
   static Decision decide(
       HealPolicy policy, Map<String, Stretch> seen, Map<String, Absence> noted, Instant now) {
     var states = new TreeMap<String, State>();
@@ -81,7 +81,7 @@ final class OutagePolicy {
     var ids = new HashSet<>(seen.keySet());
     ids.addAll(noted.keySet());
     for (var id : ids.stream().sorted().toList()) {
-      // Nothing was seen of it, so it is not here; and this has only just been found out.
+      // An origin that was never observed counts as down from now on.
       var stretch = seen.getOrDefault(id, new Stretch(false, now));
       var known = noted.get(id);
       if (stretch.here() && known == null) {

@@ -13,18 +13,18 @@ import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/// How unevenly origins are filled, in bytes that would have to move to make them equally full.
+/// The bytes that would have to move between origins to equalize their utilization.
 ///
-/// Full is what is needed of an origin, of all that could lie there: what is dead and not yet
-/// collected counts as free, else every move would have to wait for the grace before it showed.
+/// Utilization is live bytes divided by capacity. Uncollected garbage counts as free space;
+/// otherwise a move would not show until the GC grace period had passed.
 ///
-/// @param excess what an origin has too much, by its id
-/// @param lack what it could take
+/// @param excess bytes above the fair share, by origin id
+/// @param deficit bytes below the fair share, by origin id
 @Pure
 public record PoolImbalance(Map<String, Long> excess, Map<String, Long> lack) {
   static final PoolImbalance EVEN = new PoolImbalance(Map.of(), Map.of());
 
-  /// Closer than this to its due share an origin is left alone.
+  /// An origin within this fraction of its fair share counts as balanced.
   private static final double TOLERANCE = 0.05;
 
   private static final long TOLERANCE_BYTES = 64 << 10;
@@ -34,12 +34,10 @@ public record PoolImbalance(Map<String, Long> excess, Map<String, Long> lack) {
     lack = Map.copyOf(lack);
   }
 
-  /// A shard, and where it is to go.
+  /// A shard index and its destination.
   public record Move(int index, OriginState to) {}
 
-  /// Compares.
-  ///
-  /// @param towards the one origin that is to be filled or emptied to its share; null: all
+  /// @param targetOriginId the only origin to bring to its fair share, or null for all
   static PoolImbalance of(
       Collection<OriginState> origins, Map<String, Usage> usage, @Nullable String towards) {
     double live = 0;
@@ -76,8 +74,8 @@ public record PoolImbalance(Map<String, Long> excess, Map<String, Long> lack) {
     return excess.isEmpty();
   }
 
-  /// The move of one of these shards that helps most: from where most is too much to where most is
-  /// lacking, of those that leave the shards on distinct failure domains.
+  /// Chooses a move from the origin with the largest excess to the one with the largest deficit
+  /// that keeps the shards in distinct failure domains. Returns null if no move helps.
   @Nullable Move choose(
       Collection<ShardObservation> shards, Collection<OriginState> origins, long bytes) {
     return shards.stream()
@@ -114,7 +112,6 @@ public record PoolImbalance(Map<String, Long> excess, Map<String, Long> lack) {
     return excess.getOrDefault(shard.location().originId(), 0L);
   }
 
-  /// What is left to be done once a shard has been moved.
   PoolImbalance less(String from, String to, long bytes) {
     var over = new HashMap<>(excess);
     var under = new HashMap<>(lack);

@@ -39,23 +39,23 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Has sound shards moved: away from origins that are drained, and from full ones to empty ones.
-/// And it has rebuilt what lay on origins that were removed.
+/// Queues heal tasks that move intact shards off draining origins and from full origins to empty
+/// ones, and that rebuild the shards of removed origins.
 ///
-/// What is to be done stands in the catalog, so that it goes on after a restart; here are only the
-/// rows opened of it so far, no more at once than can be done soon.
+/// Drains and rebalances are stored in the catalog and resume after a restart. Tasks are queued in
+/// bounded batches.
 public final class RebalanceCoordinator {
   private static final Logger LOG = LoggerFactory.getLogger(RebalanceCoordinator.class);
   private static final Duration LOOK = Duration.ofSeconds(2);
   private static final Duration DEPARTED_AGAIN = Duration.ofMinutes(30);
   private static final int DEPARTED_SEGMENTS = 5_000;
 
-  /// Counting takes long where much lies; so many times longer it is left alone.
+  /// The usage query is slow on large pools, so it is followed by a pause this many times as long.
   private static final int PAUSE_PER_COUNT = 10;
 
   private static final int OPENED_MAX = 500;
 
-  /// So often nothing was found to even out, before that is believed.
+  /// A rebalance completes after this many consecutive rounds without a move.
   private static final int FRUITLESS_MAX = 3;
 
   private final RuntimeEnvironment env;
@@ -64,26 +64,23 @@ public final class RebalanceCoordinator {
   private Set<String> removed = Set.of();
   private Set<String> leaving = Set.of();
 
-  /// How many segments cannot leave because no failure domain is free for them.
+  /// Segments that cannot be drained because they have no spare failure domain.
   private long waiting;
 
   private PoolImbalance balance = PoolImbalance.EVEN;
   private Instant departedFrom = Instant.EPOCH;
 
-  /// How far the segments were gone through for what lay on removed origins.
   private @Nullable String departedAfter;
 
   private Instant evenedFrom = Instant.EPOCH;
   private int fruitless;
 
-  /// What evening out had moved when it was last looked at.
   private long movedBefore = -1;
 
   private boolean looking;
   private boolean closed;
 
-  /// @param wake called when rows were opened
-  /// @param idle nothing is being worked on
+  /// @param idle whether no heal is running
   public RebalanceCoordinator(RuntimeEnvironment env, Runnable wake, BooleanSupplier idle) {
     this.env = env;
     this.wake = wake;
@@ -99,28 +96,25 @@ public final class RebalanceCoordinator {
     closed = true;
   }
 
-  /// Whether an origin was removed for good: what its rows tell of is lost.
+  /// Returns whether the origin was permanently removed, which makes its shards missing.
   public boolean isRemoved(String originId) {
     return removed.contains(originId);
   }
 
-  /// Whether what lies on an origin is being moved away.
   public boolean isLeaving(String originId) {
     return leaving.contains(originId);
   }
 
-  /// What a person should know.
-  ///
-  /// @param told what goes before a drain that stands still
+  /// Returns `otherProblem` if set, otherwise a description of a blocked drain, or null.
   public @Nullable String complaint(@Nullable String told) {
     return told != null || waiting == 0
         ? told
-        : "%s: %d segments cannot leave %s, no other failure domain is free for them"
+        : "%s: %d segments cannot be drained from %s; add an origin in another failure domain"
             .formatted(BackfillBlockReason.NO_SPARE_DOMAIN, waiting, leaving);
   }
 
-  /// The move of one of these shards that evens out most, which counts as made from then on; null
-  /// if there is none.
+  /// Chooses the best rebalancing move for a segment and deducts it from the imbalance. Returns
+  /// null if no move helps.
   public PoolImbalance.@Nullable Move choose(
       Collection<ShardObservation> shards, Collection<OriginState> origins, long bytes) {
     var move = balance.choose(shards, origins, bytes);
@@ -133,7 +127,6 @@ public final class RebalanceCoordinator {
     return move;
   }
 
-  /// Looks what is to be done, and does it. Fails never.
   private void look() {
     if (closed || looking) {
       return;
@@ -156,11 +149,11 @@ public final class RebalanceCoordinator {
         .compose(_ -> env.bus().request(CatalogRegistryContract.LIST_DRAINS, new ListDrains(false)))
         .compose(drains -> move(drains.drains()))
         .onFailure(
-            cause -> LOG.debug("moves not looked at: {}", KintsugiException.from(cause).text()))
+            cause -> LOG.debug("Failed to check drains and rebalancing error={}", KintsugiException.from(cause).text()))
         .onComplete(_ -> looking = false);
   }
 
-  /// A page at each look: it holds up nothing, and is quicker than what it finds can be rebuilt.
+  /// Processes one page per check, which is still faster than the queued segments can be rebuilt.
   private Future<Void> departed() {
     var now = env.clock().instant();
     if (removed.isEmpty() || now.isBefore(departedFrom)) {
@@ -172,7 +165,7 @@ public final class RebalanceCoordinator {
             new OpenDeparted(departedAfter, DEPARTED_SEGMENTS))
         .map(found -> {
           if (found.opened() > 0) {
-            LOG.info("segments to rebuild after origins were removed={}", found.opened());
+            LOG.info("Queued rebuilds for removed origins segments={}", found.opened());
             wake.run();
           }
           departedAfter = found.nextAfter();
@@ -225,7 +218,7 @@ public final class RebalanceCoordinator {
         .onSuccess(found -> waiting = found.waiting());
   }
 
-  /// How many whole copies are enough where every origin is to have one; null if nobody says so.
+  /// Returns the minimum copy count of the Replicated strategy, or null if it is unavailable.
   private Future<@Nullable Integer> enough() {
     return env.bus()
         .request(
@@ -248,7 +241,7 @@ public final class RebalanceCoordinator {
             new OpenMoves(cause, List.copyOf(from), spots, OPENED_MAX, enough))
         .onSuccess(found -> {
           if (found.opened() > 0) {
-            LOG.info("segments to move={} cause={} from={}", found.opened(), cause, from);
+            LOG.info("Queued shard moves segments={} cause={} from={}", found.opened(), cause, from);
             wake.run();
           }
         });
@@ -270,7 +263,8 @@ public final class RebalanceCoordinator {
           return balance.isEven() ? Future.succeededFuture(0L) : even(origins);
         })
         .compose(opened -> {
-          // Rows alone are no progress: what is too large to even anything out stays where it is.
+          // Queued tasks alone are not progress: shards too large to improve the balance never
+          // move.
           boolean moved = evening.movedSegments() != movedBefore;
           movedBefore = evening.movedSegments();
           fruitless = opened > 0 && moved ? 0 : fruitless + 1;
@@ -287,7 +281,7 @@ public final class RebalanceCoordinator {
 
   private Future<?> evened(Drain evening) {
     fruitless = 0;
-    LOG.info("origins are evened out moved={}", evening.movedSegments());
+    LOG.info("Rebalance completed movedSegments={}", evening.movedSegments());
     return env.bus()
         .request(
             CatalogRegistryContract.SAVE_DRAIN,

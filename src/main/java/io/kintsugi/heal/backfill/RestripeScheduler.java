@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Has rows opened for segments that were written narrower than they should be, or with fewer
-/// copies, now that there may be origins enough.
+/// Queues restripe tasks for segments that were written with fewer shards than their bucket's
+/// layout requires, once enough failure domains are available.
 final class RestripeScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(RestripeScheduler.class);
   private static final int PAGE_SEGMENTS = 5_000;
@@ -28,8 +28,7 @@ final class RestripeScheduler {
     this.over = over;
   }
 
-  /// @param origins all that are here
-  /// @param usable whether one can be written
+  /// @param usable matches origins that accept new shards
   Future<Void> consider(List<OriginState> origins, Predicate<OriginState> usable) {
     var spots =
         origins.stream()
@@ -44,7 +43,7 @@ final class RestripeScheduler {
     return page(domains, spots, null, 0)
         .map(opened -> {
           if (opened > 0) {
-            LOG.info("segments to be written with their bucket's full layout={}", opened);
+            LOG.info("Queued restripes segments={}", opened);
           }
           return null;
         });

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Queues heal tasks in response to pool changes: outages, drains, rebalancing and added origins.
 @NullMarked
 package io.kintsugi.heal.backfill;
 

@@ -33,13 +33,15 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Small segments that are mended together: one read, one write and one look for all that concerns
-/// an origin, and one transaction for all. It goes the way of a [SegmentRepair], with the same
-/// checks; whatever is not quite as expected leaves the batch, untouched, and goes that way alone.
+/// Repairs many small packed segments together, with batched reads and writes per origin and one
+/// catalog transaction.
+///
+/// A batch performs the same checks as [SegmentRepair]. A segment that fails any of them drops out
+/// with its catalog rows unchanged and is then repaired individually.
 public final class PackRepairBatch {
   private static final Logger LOG = LoggerFactory.getLogger(PackRepairBatch.class);
 
-  /// Of records that are read and written at once.
+  /// Limits the record bytes held in memory at once.
   private static final long BYTES_MAX = 4L << 20;
 
   private static final Comparator<PackRepairItem> BY_SOURCE =
@@ -65,7 +67,7 @@ public final class PackRepairBatch {
     transfer = new PackRepairTransfer(bench);
   }
 
-  /// Those that came to a good end, which is recorded. Never fails.
+  /// Returns the repairs that succeeded and were committed. Never fails.
   public Future<Map<SegmentRepair, End>> run() {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
@@ -76,7 +78,7 @@ public final class PackRepairBatch {
           return mend();
         })
         .recover(cause -> {
-          LOG.info("a batch broke off: {}", KintsugiException.from(cause).text());
+          LOG.info("Pack repair batch failed error={}", KintsugiException.from(cause).text());
           return Future.succeededFuture();
         })
         .map(_ -> ends);
@@ -101,7 +103,7 @@ public final class PackRepairBatch {
         .onComplete(_ -> release(items));
   }
 
-  /// In the order in which the sources lie, so that each is read from its beginning to its end.
+  /// Sorts by source position so that each pack is read sequentially.
   private static List<List<PackRepairItem>> pieces(List<PackRepairItem> items) {
     var sorted = new ArrayList<>(items);
     sorted.sort(BY_SOURCE);
@@ -119,7 +121,7 @@ public final class PackRepairBatch {
     return pieces;
   }
 
-  /// Adds to `proven` what lies flushed where it was lost, and was read back.
+  /// Adds to `verified` the items whose new copies are durable and have been verified.
   private Future<Void> copy(Iterator<List<PackRepairItem>> pieces, List<PackRepairItem> proven) {
     if (!pieces.hasNext()) {
       return Future.succeededFuture();
@@ -146,8 +148,7 @@ public final class PackRepairBatch {
     }
   }
 
-  /// Goes on with those whose reported copies are damaged beyond doubt, and can be written anew
-  /// where they were.
+  /// Keeps the items whose reported copies are confirmed damaged and whose origins are writable.
   private Future<List<PackRepairItem>> lookAtLost(List<PackRepairItem> items) {
     var wanted = new ArrayList<Wanted>();
     var certain = new HashMap<Wanted, ShardObservation>();
@@ -190,7 +191,8 @@ public final class PackRepairBatch {
     return true;
   }
 
-  /// Of the others names and sizes are enough, as in every heal; the source proves itself.
+  /// Checks only existence and size of the unreported copies. The source is verified when it is
+  /// read.
   private Future<List<PackRepairItem>> lookAtOthers(List<PackRepairItem> items) {
     var wanted = new ArrayList<Wanted>();
     var away = new HashSet<PackRepairItem>();

@@ -13,20 +13,19 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/// One segment on its way through a batch.
+/// The mutable state of one segment in a [PackRepairBatch].
 final class PackRepairItem {
   final SegmentRepair repair;
   final Segment segment;
   final Set<Integer> lost;
   final ShardLocation source;
 
-  /// The lost copies as they were found.
   final Map<Integer, ShardObservation> found = new HashMap<>();
 
-  /// Where the new ones lie.
+  /// Locations of the new copies.
   final List<ShardLocation> written = new ArrayList<>();
 
-  /// The new ones, until they are on their way.
+  /// New records by shard index; cleared once they have been sent.
   Map<Integer, byte[]> built = Map.of();
 
   PackRepairItem(SegmentRepair repair) {
@@ -36,7 +35,6 @@ final class PackRepairItem {
     source = PackRepairPlan.source(repair.claim());
   }
 
-  /// Where the copy lies that is built from.
   PackLocation place() {
     return requireNonNull(source.packed());
   }
@@ -49,7 +47,6 @@ final class PackRepairItem {
     return segment.locations().stream().filter(at -> lost.contains(at.index())).toList();
   }
 
-  /// The attempt that a new copy is to replace.
   String replacedBy(ShardLocation written) {
     return lostPlaces().stream()
         .filter(at -> at.index() == written.index())

@@ -21,13 +21,13 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// The plain case of a heal: copies of a small segment, all in packs, of which some were reported
-/// and others were not. All the rest is for [SegmentRepair].
+/// Decides which heal tasks qualify for a [PackRepairBatch] and rebuilds their records in memory.
 @Pure
 public final class PackRepairPlan {
   private PackRepairPlan() {}
 
-  /// Whether a claim is such a case, as far as its rows say.
+  /// Returns whether the segment is small, replicated and fully packed, with some but not all
+  /// copies reported as damaged.
   public static boolean is(HealClaim claim) {
     var segment = claim.task().segment();
     var layout = segment.layout();
@@ -46,12 +46,11 @@ public final class PackRepairPlan {
     return indexes.size() == layout.shards() && lost > 0 && lost < layout.shards();
   }
 
-  /// What was reported, as indexes.
   static Set<Integer> lost(HealClaim claim) {
     return claim.task().known().stream().map(Damage::shardIndex).collect(Collectors.toSet());
   }
 
-  /// The copy to build from: the first that nobody complained of.
+  /// Returns the first copy that was not reported as damaged.
   static ShardLocation source(HealClaim claim) {
     var lost = lost(claim);
     return claim.task().segment().locations().stream()
@@ -60,12 +59,12 @@ public final class PackRepairPlan {
         .orElseThrow();
   }
 
-  /// The records of the copies that are lost, built from another one; null unless that is whose it
-  /// should be and sound, with the very footer that was committed. The bytes of the source are
-  /// spent afterwards. Whether the copies hash to what the manifest says is for [#sums], or for
-  /// whoever reads them back.
+  /// Builds the damaged copies from a source record. Returns null unless the source has the
+  /// expected header, an intact block and the committed footer.
   ///
-  /// @param record header, block and footer of the source
+  /// The caller must still verify the copies, with [#checksumsMatch] or by reading them back.
+  ///
+  /// @param record header, block and footer of the source; modified in place
   static @Nullable Map<Integer, byte[]> rebuild(
       Segment segment, int source, byte[] record, Set<Integer> lost, KeyRing keys) {
     var header = FooterLocator.header(segment, source);
@@ -85,7 +84,7 @@ public final class PackRepairPlan {
     }
     var built = new HashMap<Integer, byte[]>();
     for (int index : lost) {
-      // The last one may have the source's own bytes.
+      // The last copy reuses the source array.
       var copy = built.size() == lost.size() - 1 ? record : record.clone();
       readdress(copy, header, index, blockBytes);
       built.put(index, copy);
@@ -93,7 +92,7 @@ public final class PackRepairPlan {
     return built;
   }
 
-  /// Copies hold the same payload; whose block it is differs.
+  /// Copies share their payload and differ only in the shard index in their headers.
   private static void readdress(byte[] copy, ShardHeader header, int index, int blockBytes) {
     System.arraycopy(header.withIndex(index).encode(), 0, copy, 0, ShardHeader.BYTES);
     if (blockBytes > 0) {
@@ -109,7 +108,7 @@ public final class PackRepairPlan {
     }
   }
 
-  /// Whether copies are what the manifest says.
+  /// Returns whether every copy matches its SHA-256 in the manifest.
   static boolean sums(Segment segment, Map<Integer, byte[]> copies) {
     for (var copy : copies.entrySet()) {
       var header = FooterLocator.header(segment, copy.getKey());

@@ -25,15 +25,13 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The bytes of a batch: one question for each origin that is read, and one for each that is
-/// written, which flushes all of it together.
+/// Reads and writes the records of a [PackRepairBatch], using one request and one flush per origin.
 final class PackRepairTransfer {
   private static final Logger LOG = LoggerFactory.getLogger(PackRepairTransfer.class);
 
   private final RepairContext bench;
   private final RuntimeEnvironment env;
 
-  /// Bytes of a segment's shard on their way to an origin.
   private record Outgoing(PackRepairItem item, ShardLocation to, InlineBytes bytes) {}
 
   PackRepairTransfer(RepairContext bench) {
@@ -41,10 +39,9 @@ final class PackRepairTransfer {
     env = bench.env();
   }
 
-  /// Goes on with those whose copies could be built.
+  /// Reads the sources and returns the items whose copies could be rebuilt.
   ///
-  /// @param summed whether they are held to their digests at once; else whoever reads them back
-  ///   does
+  /// @param verifyChecksums false if the caller verifies the copies by reading them back
   Future<List<PackRepairItem>> read(List<PackRepairItem> piece, boolean summed) {
     var items = piece.stream().filter(item -> !item.repair.isBrokenOff()).toList();
     var byOrigin = new LinkedHashMap<String, List<PackRepairItem>>();
@@ -67,7 +64,7 @@ final class PackRepairTransfer {
         .take(origin, sum)
         .compose(_ -> env.bus().request(OriginContract.READ_RECORDS.at(origin), request))
         .otherwise(cause -> {
-          LOG.info("records not read origin={}: {}", origin, KintsugiException.from(cause).text());
+          LOG.info("Failed to read pack records origin={} error={}", origin, KintsugiException.from(cause).text());
           return new RecordsRead(List.of());
         })
         .map(response -> {
@@ -98,7 +95,7 @@ final class PackRepairTransfer {
     return built;
   }
 
-  /// Goes on with those whose copies are flushed.
+  /// Writes the rebuilt copies and returns the items whose copies are all durable.
   Future<List<PackRepairItem>> write(List<PackRepairItem> items, Map<String, OriginState> origins) {
     var byOrigin = new LinkedHashMap<String, List<Outgoing>>();
     for (var item : items) {
@@ -139,7 +136,7 @@ final class PackRepairTransfer {
         .compose(_ -> env.bus().request(OriginContract.WRITE_RECORDS.at(origin), request))
         .otherwise(cause -> {
           LOG.info(
-              "records not written origin={}: {}", origin, KintsugiException.from(cause).text());
+              "Failed to write pack records origin={} error={}", origin, KintsugiException.from(cause).text());
           return new RecordsWritten(List.of());
         })
         .map(response -> {

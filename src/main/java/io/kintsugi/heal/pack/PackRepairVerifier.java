@@ -25,7 +25,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/// Looks at records of many segments, one question for each pack.
+/// Verifies the packed records of many segments with one request per pack.
 final class PackRepairVerifier {
   private final RepairContext bench;
 
@@ -33,13 +33,12 @@ final class PackRepairVerifier {
     this.bench = bench;
   }
 
-  /// A record to look at.
   record Wanted(Segment segment, ShardLocation location) {
     PackLocation packed() {
       return requireNonNull(location.packed());
     }
 
-    /// All of a segment would be far more than it takes to tell them apart.
+    /// Avoids hashing the entire segment.
     @Override
     public int hashCode() {
       return location.attemptId().hashCode() + location.index();
@@ -53,8 +52,8 @@ final class PackRepairVerifier {
         WriteId.parse(segment.writeId()), location.index(), WriteId.parse(location.attemptId()));
   }
 
-  /// What each was found to be; what could not be asked, or not of an origin that is ours without a
-  /// doubt, is unreachable. Never fails.
+  /// Returns an observation for every record. A record is UNREACHABLE if the request fails or the
+  /// origin's marker cannot be verified. Never fails.
   Future<Map<Wanted, ShardObservation>> look(List<Wanted> wanted, Depth depth) {
     var packs = new LinkedHashMap<Pack, List<Wanted>>();
     for (var want : wanted) {
@@ -100,14 +99,14 @@ final class PackRepairVerifier {
         want.segment().footerSha256());
   }
 
-  /// Only what is not healthy is told.
+  /// The response lists only unhealthy records.
   private static void learn(
       List<Wanted> there,
       RecordFindings response,
       Depth depth,
       Map<Wanted, ShardObservation> into) {
     if (!response.markerVerified()) {
-      unreachable(there, "its origin was not proven to be ours", into);
+      unreachable(there, "origin marker could not be verified", into);
       return;
     }
     var findings = new HashMap<String, ShardFinding>();

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Batched repair of small segments that are stored in packs.
 @NullMarked
 package io.kintsugi.heal.pack;
 

@@ -4,11 +4,11 @@ import io.kintsugi.core.RuntimeEnvironment;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/// When to look in the queue for small segments that can be mended together. Each look goes through
-/// thousands of rows, and finds none while only large ones wait: that would cost as much as mending
-/// one of them.
+/// Decides whether a claim should also search the queue for batchable small segments.
+///
+/// The search reads thousands of rows and costs about as much as one heal, so it pauses after an
+/// empty result.
 public final class BatchClaimPolicy {
-  /// So many are claimed at once.
   private static final int MAX = 512;
 
   private static final Duration PAUSE = Duration.ofSeconds(2);
@@ -21,7 +21,7 @@ public final class BatchClaimPolicy {
     this.env = env;
   }
 
-  /// How many small segments to ask for now; null: do not look for any.
+  /// Returns how many small segments to claim, or null to skip the search.
   public @Nullable Integer max() {
     return inVain && env.nanos() - lastNanos < PAUSE.toNanos() ? null : (Integer) MAX;
   }
@@ -31,7 +31,6 @@ public final class BatchClaimPolicy {
     lastNanos = env.nanos();
   }
 
-  /// There may be some now.
   public void damageReported() {
     inVain = false;
   }

@@ -3,16 +3,19 @@ package io.kintsugi.heal.queue;
 import java.time.Duration;
 import java.util.ArrayDeque;
 
-/// How many tasks to claim beyond those that can begin now. Where heals are quick, a claim for each
-/// costs a sixth of it, and its worker waits meanwhile; so as many are claimed ahead as have begun
-/// lately. Where they are slow, that is none.
+/// Decides how many heal tasks to claim beyond the free worker slots.
+///
+/// For fast heals, a claim per task takes about a sixth of the heal's time and leaves the worker
+/// idle. The policy prefetches as many tasks as started in the recent window, and none when heals
+/// are slow.
 public final class ClaimPrefetchPolicy {
-  /// What has not begun by then goes back into the queue, where something more urgent may wait.
+  /// Prefetched tasks that have not started by then are released, so that more urgent ones can go
+  /// first.
   public static final Duration TIMEOUT = Duration.ofSeconds(1);
 
   static final int MAX = 32;
 
-  /// Who allows fewer heals at once wants quiet and order, not speed.
+  /// With a lower worker limit, strict priority order matters more than throughput.
   private static final int WORKERS_MIN = 4;
 
   private static final Duration LATELY = Duration.ofMillis(250);
@@ -26,10 +29,9 @@ public final class ClaimPrefetchPolicy {
     begunNanos.add(nowNanos);
   }
 
-  /// @param workers how many heals may run at once now
   public int tasks(int workers, long nowNanos) {
     begunNanos.removeIf(begun -> nowNanos - begun > LATELY.toNanos());
-    // That every worker has begun one does not say that they are quick.
+    // One start per worker does not show that heals are fast.
     boolean quick = begunNanos.size() > Math.min(workers, MAX - 1);
     return workers >= WORKERS_MIN && quick ? begunNanos.size() : 0;
   }

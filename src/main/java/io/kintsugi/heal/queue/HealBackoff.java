@@ -3,12 +3,11 @@ package io.kintsugi.heal.queue;
 import io.kintsugi.core.Pure;
 import java.time.Duration;
 
-/// When a task that could not be done is tried again: twice soon, because most troubles pass, then
-/// ever more seldom.
+/// Retry schedule of failed heal tasks: two short delays for transient errors, then exponential
+/// backoff.
 @Pure
 public final class HealBackoff {
-  /// What cannot be rebuilt is looked at again now and then: an origin may come back with more than
-  /// it had.
+  /// Unrecoverable segments are rechecked because an origin may return with their shards.
   public static final Duration UNRECOVERABLE = Duration.ofHours(1);
 
   private static final Duration FIRST = Duration.ofSeconds(5);
@@ -18,8 +17,7 @@ public final class HealBackoff {
 
   private HealBackoff() {}
 
-  /// @param failures how often it could not be done, from 1. Claims that ended with the process
-  ///   that held them say nothing about the task, and do not count
+  /// @param failures failed attempts so far, from 1; attempts ended by a process exit do not count
   public static Duration after(int failures) {
     if (failures <= 1) {
       return FIRST;

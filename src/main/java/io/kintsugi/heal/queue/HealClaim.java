@@ -9,14 +9,14 @@ import io.kintsugi.heal.repair.ShardObservation;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// A task that this healer works on, under the session that claimed it.
+/// A heal task together with the id of the write session that claimed it.
 @Pure
 public record HealClaim(HealTask task, String owner) {
-  /// How a claim ended.
+  /// The outcome of one repair attempt.
   ///
-  /// @param word healed, healthy, retry, unrecoverable, gone or interrupted; `lost` if it is
-  ///   somebody else's now
-  /// @param verified every block of every shard was seen
+  /// @param kind healed, healthy, retry, unrecoverable, gone or interrupted; `lost` if the claim
+  ///     was lost
+  /// @param verified whether every block of every shard was verified
   public record End(
       String word,
       @Nullable HealResult result,
@@ -48,7 +48,7 @@ public record HealClaim(HealTask task, String owner) {
   public static final String EMERGENCY = "Emergency";
   static final String ON_DEMAND = "OnDemand";
 
-  /// Causes that are no damage in themselves.
+  /// Task causes other than reported damage.
   static final String ABSENT = "absent";
 
   public static final String SURPLUS = "surplus";
@@ -58,7 +58,7 @@ public record HealClaim(HealTask task, String owner) {
 
   private static final Set<String> DAMAGES = Set.of("scan", "read", "write", "replace");
 
-  /// It is there for damage that was met, and nobody waits for it.
+  /// Returns whether the task repairs reported damage in the background, with no caller waiting.
   public boolean isPlain() {
     return DAMAGES.contains(task.cause()) && !isEmergency() && !isOnDemand(task);
   }
@@ -67,23 +67,23 @@ public record HealClaim(HealTask task, String owner) {
     return task.mode().equals(EMERGENCY);
   }
 
-  /// Somebody wants to be told that all is well: more is looked at than what was reported.
+  /// On-demand tasks verify all shards, not only the reported ones.
   public static boolean isOnDemand(HealTask task) {
     return task.mode().equals(ON_DEMAND);
   }
 
-  /// Every origin is to have a whole copy of it.
+  /// Returns whether every origin should hold a full copy of the segment.
   public boolean isEverywhere() {
     return PlacementConstraints.REPLICATED.equals(task.strategy())
         && task.segment().layout().k() == 1;
   }
 
-  /// Nothing was reported: every shard is to be looked at.
+  /// Returns whether the task has no damage report and must therefore verify every shard.
   public boolean isCheckOfAll() {
     return task.known().isEmpty() && !isSurplus() && !isRelay() && !isMove();
   }
 
-  /// Whether this very copy was said to be damaged, and not only to be away.
+  /// Returns whether this copy was reported as damaged, as opposed to being on an out origin.
   public boolean isReported(ShardObservation copy) {
     return task.known().stream()
         .anyMatch(damage ->
@@ -91,27 +91,24 @@ public record HealClaim(HealTask task, String owner) {
                 && damage.evidence() != ShardStatus.ABSENT);
   }
 
-  /// It is there to write the segment anew with its bucket's full layout.
   public boolean isRelay() {
     return task.cause().equals(RELAY);
   }
 
-  /// It is there to bring sound shards elsewhere.
+  /// Returns whether the task moves intact shards for a drain or rebalance.
   public boolean isMove() {
     return task.cause().equals(DRAIN) || isRebalance();
   }
 
-  /// It is there to bring a shard from a full origin to an empty one.
   public boolean isRebalance() {
     return task.cause().equals(REBALANCE);
   }
 
-  /// It is there to drop what is there twice.
+  /// Returns whether the task removes excess copies.
   public boolean isSurplus() {
     return task.cause().equals(SURPLUS);
   }
 
-  /// It is there to add what is absent.
   boolean isForAbsent() {
     return task.cause().equals(ABSENT);
   }

@@ -20,15 +20,17 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Repairs of files whose shards are flushed and proven, gathered so that one transaction moves the
-/// rows and ends the claims of all of them: alone, each takes two. They need no worker meanwhile.
-/// If the process dies, their files are in no row, and the work is done again.
+/// Commits the location updates and task completions of several repairs in one transaction, instead
+/// of two transactions per repair.
+///
+/// A repair arrives with its new shard files durable and verified, and gives up its worker slot
+/// while it waits. After a crash those files are orphans and the repair runs again.
 public final class HealCommitBatcher {
   private static final Logger LOG = LoggerFactory.getLogger(HealCommitBatcher.class);
 
   private static final int HELD_MAX = 64;
 
-  /// Fewer repairs are no quicker together.
+  /// Batching does not pay off with fewer repairs.
   private static final int COMPANY_MIN = 4;
 
   private static final Duration TIMEOUT = Duration.ofMillis(200);
@@ -42,8 +44,7 @@ public final class HealCommitBatcher {
   private final List<Ending> waiting = new ArrayList<>();
   private int held;
 
-  /// @param working how many repairs have a worker now
-  /// @param freed called when one has become free
+  /// @param activeRepairs the number of repairs that occupy a worker slot
   public HealCommitBatcher(RuntimeEnvironment env, IntSupplier working, Runnable freed) {
     this.env = env;
     this.working = working;
@@ -51,18 +52,17 @@ public final class HealCommitBatcher {
     linger = new LingerTimer(env, this::send);
   }
 
-  /// Repairs that wait for their transaction, or are in it.
+  /// Returns the number of repairs waiting for or in a transaction.
   public int held() {
     return held;
   }
 
-  /// Whether one more would have company, and room.
   public boolean isWorthwhile() {
     return held + working.getAsInt() >= COMPANY_MIN && held < HELD_MAX;
   }
 
-  /// Whether the rows are moved and the claim has ended. If not, or if that is not known, the
-  /// repair ends alone, which changes nothing twice. Never fails.
+  /// Returns true once the locations are updated and the task is complete. On false the result may
+  /// be unknown, and the caller must commit individually, which is idempotent. Never fails.
   public Future<Boolean> record(HealClaim claim, List<Move> moves, HealResult result) {
     var task = claim.task();
     var mended = new Mended(task.taskId(), task.attempt(), task.segment().writeId(), moves, result);
@@ -93,7 +93,7 @@ public final class HealCommitBatcher {
         })
         .otherwise(cause -> {
           LOG.info(
-              "heals={} not ended together: {}",
+              "Batch commit failed, committing individually heals={} error={}",
               endings.size(),
               KintsugiException.from(cause).text());
           return List.of();

@@ -8,7 +8,7 @@ import io.kintsugi.heal.queue.HealClaim.End;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Tells of a heal that has ended, once that is recorded.
+/// Logs and publishes the outcome of a heal after the catalog has stored it.
 public final class HealEventPublisher {
   private static final Logger LOG = LoggerFactory.getLogger(HealEventPublisher.class);
 
@@ -20,17 +20,17 @@ public final class HealEventPublisher {
         .addKeyValue("bucket", task.bucket())
         .addKeyValue("object", task.key())
         .log(
-            "heal ended writeId={} outcome={} shards={} reason={}",
+            "Heal ended writeId={} outcome={} shards={} reason={}",
             task.segment().writeId(),
             end.word(),
             end.shardsRepaired(),
             end.reason());
   }
 
-  /// Of those that were mended together; each is told of alone as an event.
+  /// Logs one line per batch. Each heal still publishes its own event.
   public static void log(int mended) {
     if (mended > 0) {
-      LOG.info("heals ended together outcome=healed segments={}", mended);
+      LOG.info("Heal batch ended outcome=healed segments={}", mended);
     }
   }
 

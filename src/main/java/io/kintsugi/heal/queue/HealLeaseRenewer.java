@@ -11,19 +11,18 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 
-/// Keeps the claims of a healer alive, and breaks off the repairs whose claims were lost.
+/// Renews the leases of claimed heal tasks and aborts repairs whose lease was lost.
 public final class HealLeaseRenewer {
   public static final long LEASE_MILLIS = 60_000;
 
-  /// A lease is renewed so many times in its life.
   private static final int RENEWALS = 3;
 
-  /// What was claimed so lately needs no new lease: there is time for two more tries.
+  /// Younger claims are skipped; their lease leaves time for two more renewal rounds.
   private static final Duration FRESH = Duration.ofMillis(LEASE_MILLIS / 6);
 
   private HealLeaseRenewer() {}
 
-  /// @param claimed a view, which is read at each renewal
+  /// @param claimed a live view of the claimed repairs
   public static void keep(RuntimeEnvironment env, Collection<SegmentRepair> claimed) {
     env.every(Duration.ofMillis(LEASE_MILLIS / RENEWALS), () -> renew(env, claimed));
   }

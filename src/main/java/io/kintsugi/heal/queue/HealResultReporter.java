@@ -14,24 +14,24 @@ import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Tells the queue how tasks ended, again and again where it does not answer.
+/// Stores repair outcomes in the heal queue, retrying while the catalog is unavailable.
 public final class HealResultReporter {
   private static final Logger LOG = LoggerFactory.getLogger(HealResultReporter.class);
   private static final Duration TRY_AGAIN = Duration.ofSeconds(1);
 
-  /// After that, the lease runs out and the task is claimed anew.
+  /// After the last attempt the lease expires and the task is claimed again.
   private static final int TRIES = 10;
 
   private final RuntimeEnvironment env;
   private final BooleanSupplier closed;
 
-  /// @param closed whether the session is, which gave all claims back
+  /// @param closed whether the write session is closed, which releases all claims
   public HealResultReporter(RuntimeEnvironment env, BooleanSupplier closed) {
     this.env = env;
     this.closed = closed;
   }
 
-  /// Whether the queue knows of the end. Never fails.
+  /// Returns whether the outcome was stored. Never fails.
   public Future<Boolean> settle(SegmentRepair repair, End end) {
     var claim = repair.claim();
     if (repair.isRecorded()) {
@@ -41,7 +41,7 @@ public final class HealResultReporter {
     if (end.word().equals(End.LOST)) {
       LOG.atWarn()
           .addKeyValue("task", claim.task().taskId())
-          .log("claim lost attempt={}: {}", claim.task().attempt(), end.reason());
+          .log("Heal claim lost attempt={} reason={}", claim.task().attempt(), end.reason());
       return Future.succeededFuture(false);
     }
     return settle(claim, end, TRIES);
@@ -79,7 +79,7 @@ public final class HealResultReporter {
           LOG.atWarn()
               .addKeyValue("task", task.taskId())
               .addKeyValue("code", failure.code())
-              .log("not settled: {}", failure.text());
+              .log("Failed to store heal outcome error={}", failure.text());
           return Future.succeededFuture(false);
         });
   }

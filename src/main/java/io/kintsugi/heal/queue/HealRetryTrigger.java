@@ -12,12 +12,12 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Shortens the wait of tasks that back off when what they most likely wait for is there: an origin
-/// that can be used again, or this node itself.
+/// Resets the backoff of waiting heal tasks when the node starts or an origin becomes writable
+/// again.
 public final class HealRetryTrigger {
   private static final Logger LOG = LoggerFactory.getLogger(HealRetryTrigger.class);
 
-  /// Origins often return together, and one that comes and goes must not undo every back-off.
+  /// Coalesces origins that return together and limits the resets caused by a flapping origin.
   private static final Duration SETTLING = Duration.ofSeconds(2);
 
   private static final Duration TRY_AGAIN = Duration.ofSeconds(1);
@@ -30,18 +30,15 @@ public final class HealRetryTrigger {
   private boolean pending;
   private boolean closed;
 
-  /// @param done called when tasks were made due
   public HealRetryTrigger(RuntimeEnvironment env, Runnable done) {
     this.env = env;
     this.done = done;
   }
 
-  /// After a start everything deserves a fresh look.
   public void begin() {
     soon();
   }
 
-  /// Takes note of how an origin is now.
   public void meet(OriginState state) {
     boolean now = OriginRank.takesShards(state);
     var before = usable.put(state.id(), now);
@@ -77,7 +74,7 @@ public final class HealRetryTrigger {
           }
         })
         .onFailure(cause -> {
-          LOG.info("waiting tasks not hastened yet: {}", KintsugiException.from(cause).text());
+          LOG.info("Failed to reset heal backoff, retrying error={}", KintsugiException.from(cause).text());
           env.after(TRY_AGAIN, () -> hasten(round));
         });
   }

@@ -17,12 +17,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The healer's right to write: it owns the names of all it writes, and its claims.
+/// Maintains the heal service's write session, which owns its task claims and the names of the
+/// shards it writes.
 public final class HealWriteSession {
   private static final Logger LOG = LoggerFactory.getLogger(HealWriteSession.class);
   private static final Duration TRY_AGAIN = Duration.ofSeconds(1);
 
-  /// A lease is renewed so many times in its life.
   private static final int RENEWALS = 3;
 
   private final RuntimeEnvironment env;
@@ -31,33 +31,31 @@ public final class HealWriteSession {
   private final TreeSet<Long> inUse = new TreeSet<>();
   private @Nullable String id;
 
-  /// Why there is none.
   private @Nullable String trouble;
 
-  /// Never steps back, not even for a new session: a repair under a lost one makes no name twice.
+  /// Not reset for a new session, so a repair still running under a lost one cannot reuse a name.
   private long counter;
 
   private boolean closed;
 
-  /// @param life of this process
-  /// @param changed called when a session was opened or lost
+  /// @param onChanged called when a session is opened or lost
   public HealWriteSession(RuntimeEnvironment env, String life, Runnable changed) {
     this.env = env;
     this.life = life;
     this.changed = changed;
   }
 
-  /// The session's id; null while there is none.
+  /// Returns the session id, or null if no session is open.
   public @Nullable String id() {
     return id;
   }
 
-  /// Why nothing can be written now, and so nothing healed; null if it can.
+  /// Returns why no session could be opened, or null.
   public @Nullable String trouble() {
     return id == null ? trouble : null;
   }
 
-  /// Opens a session, however often it has to be tried.
+  /// Opens a session, retrying until it succeeds.
   public void open() {
     if (closed) {
       return;
@@ -66,8 +64,8 @@ public final class HealWriteSession {
         .request(CatalogContract.OPEN_SESSION, new OpenSession(env.node() + "/heal", life))
         .onSuccess(this::opened)
         .onFailure(cause -> {
-          trouble = "no right to write: " + KintsugiException.from(cause).text();
-          LOG.info("no write session yet: {}", KintsugiException.from(cause).text());
+          trouble = "cannot open a write session: " + KintsugiException.from(cause).text();
+          LOG.info("Failed to open write session, retrying error={}", KintsugiException.from(cause).text());
           env.after(TRY_AGAIN, this::open);
         });
   }
@@ -86,7 +84,7 @@ public final class HealWriteSession {
     if (closed || !session.sessionId().equals(id)) {
       return;
     }
-    // Nothing below the least counter in use will ever be asked for again.
+    // No attempt below the lowest counter in use will ever be committed.
     long lowWater = inUse.isEmpty() ? counter + 1 : inUse.first();
     env.bus()
         .request(CatalogContract.RENEW_SESSION, new RenewSession(session.sessionId(), lowWater))
@@ -101,17 +99,18 @@ public final class HealWriteSession {
         });
   }
 
-  /// A session that somebody else has closed: nothing of it will be committed any more.
+  /// Replaces a session that the catalog has closed.
   public void lost(String sessionId) {
     if (sessionId.equals(id)) {
-      LOG.warn("session={} lost", sessionId);
+      LOG.warn("Write session lost session={}", sessionId);
       id = null;
       changed.run();
       open();
     }
   }
 
-  /// A fresh attempt id of this session; to be released when nothing is asked for it any more.
+  /// Allocates an attempt id. The caller must [#release] it after committing or abandoning the
+  /// write.
   public String nextAttempt(String session) {
     long number = ++counter;
     inUse.add(number);

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Client side of the durable heal queue: claims, leases, retry schedules and outcome reporting.
 @NullMarked
 package io.kintsugi.heal.queue;
 

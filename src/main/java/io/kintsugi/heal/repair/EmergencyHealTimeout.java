@@ -7,13 +7,13 @@ import java.time.Duration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// What is different where a heal cannot wait.
+/// Limits the duration of a reconstruction pass in an emergency heal.
 final class EmergencyHealTimeout {
   private static final Logger LOG = LoggerFactory.getLogger(EmergencyHealTimeout.class);
 
   private EmergencyHealTimeout() {}
 
-  /// In an emergency a pass that takes too long is broken off, and goes on with other sources.
+  /// Aborts a slow emergency pass so that the repair can continue with other sources.
   static RuntimeEnvironment.Timer brake(
       RuntimeEnvironment env, HealPolicy policy, HealClaim claim, ShardReconstructor work) {
     if (!claim.isEmergency()) {
@@ -22,7 +22,7 @@ final class EmergencyHealTimeout {
     return env.after(
         Duration.ofMillis(policy.emergencyHealTimeoutMillis()),
         () -> {
-          LOG.warn("task={} emergency pass took too long", claim.task().taskId());
+          LOG.warn("Emergency heal pass timed out task={}", claim.task().taskId());
           work.breakOff();
         });
   }

@@ -8,19 +8,17 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.function.Predicate;
 
-/// Which copies of a shard that is there more than once are dropped. One always stays, and it is
-/// one that was looked at.
+/// Selects which copies of a duplicated shard to drop. One checked, healthy copy on a stable origin
+/// is always retained.
 @Pure
 final class ExcessReplicaPolicy {
   private ExcessReplicaPolicy() {}
 
-  /// Copies that are damaged beside a sound one are never mended, but dropped. So are those that
-  /// cannot be read on an origin that is here; an absent origin may bring its copies back.
+  /// Selects damaged copies, which need no repair while a healthy one exists, and unreadable copies
+  /// on stable origins. Copies on an out origin are kept because the origin may return.
   ///
   /// @param copies all copies of one shard
-  /// @param sound whether sound copies may be dropped too, for as long as one stays
-  /// @param settled whether an origin can be relied on for good
-  /// @param leaving whether an origin is being emptied: nothing stays for its sake
+  /// @param includeIntact whether to select redundant intact copies too
   static List<Trim> of(
       String writeId,
       List<ShardObservation> copies,
@@ -52,11 +50,10 @@ final class ExcessReplicaPolicy {
     return trims;
   }
 
-  /// Damaged copies beside a sound one. For as long as they are there, nobody may be told that all
-  /// is well: they would count as sound from then on.
+  /// Returns the damaged copies of a shard that also has a healthy one. The task must not succeed
+  /// while any remain, because success clears their damage reports.
   ///
-  /// @param copies all copies of one shard
-  /// @param reported whether a copy was said to be damaged: that holds until it was looked at
+  /// @param reported matches copies reported as damaged; a report holds until the copy is verified
   static List<ShardObservation> damaged(
       List<ShardObservation> copies, Predicate<ShardObservation> reported) {
     return copies.stream().noneMatch(ShardObservation::isHealthy)
@@ -67,8 +64,8 @@ final class ExcessReplicaPolicy {
             .toList();
   }
 
-  /// The one that was looked at whole; then one that need not leave; then the one that was written
-  /// with its segment, so that what was added while an origin was away goes again.
+  /// Prefers a fully verified copy, then one on an origin that is not draining, then the original
+  /// over a backfilled copy.
   private static Comparator<ShardObservation> bestFirst(String writeId, Predicate<String> leaving) {
     long session = WriteId.parse(writeId).session();
     return Comparator.comparing((ShardObservation copy) -> !copy.deep())

@@ -7,7 +7,8 @@ import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.List;
 
-/// What is there more than once of a segment.
+/// Removes a segment's excess shard copies from the catalog. Garbage collection deletes the files
+/// later.
 final class ExcessReplicaRemover {
   private final RepairContext bench;
   private final HealClaim claim;
@@ -22,17 +23,14 @@ final class ExcessReplicaRemover {
     this.moving = moving;
   }
 
-  /// Drops what is there twice and not needed.
-  ///
-  /// @return damaged copies that are left beside sound ones
+  /// Drops the excess copies and returns the damaged ones that could not be dropped yet.
   Future<List<ShardObservation>> drop() {
     var trims = spare(claim.isSurplus());
     return trims.isEmpty() ? Future.succeededFuture(damaged()) : drop(trims).map(_ -> damaged());
   }
 
-  /// Drops one of what is there twice for a shard that is there nowhere and finds no place.
-  ///
-  /// @return whether there may be one now
+  /// Drops duplicated shards so that a missing shard can use their failure domain. Returns whether
+  /// placement should be retried.
   Future<Boolean> makeRoom(Depth depth) {
     var twice =
         shards.known().stream()
@@ -48,7 +46,6 @@ final class ExcessReplicaRemover {
         });
   }
 
-  /// @param sound also what is sound beside another that is
   private List<Trim> spare(boolean sound) {
     var trims = new ArrayList<Trim>();
     for (var shard : shards.known()) {
@@ -63,9 +60,7 @@ final class ExcessReplicaRemover {
     return trims;
   }
 
-  /// Drops these.
-  ///
-  /// @return whether the catalog dropped all of them
+  /// Returns whether the catalog dropped all the given copies.
   Future<Boolean> drop(List<Trim> trims) {
     return moving
         .trim(trims)

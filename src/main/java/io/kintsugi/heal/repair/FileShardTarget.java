@@ -14,7 +14,7 @@ import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.util.List;
 
-/// A shard that becomes a file of its own; given up, it has no footer.
+/// Streams a rebuilt shard into its own file. An abandoned file has no footer and is never valid.
 final class FileShardTarget extends ShardTarget {
   private final ByteStreamSink sink;
   private final Future<ShardWritten> response;
@@ -47,7 +47,7 @@ final class FileShardTarget extends ShardTarget {
     return room.future();
   }
 
-  /// The head goes with what comes first, so that both are written together.
+  /// The header is deferred until the first data so that the origin writes both together.
   private void begin() {
     if (!begun) {
       begun = true;
@@ -72,7 +72,7 @@ final class FileShardTarget extends ShardTarget {
             written.sizeBytes() == header.fileBytes()
                 ? Future.succeededFuture()
                 : Future.failedFuture(
-                    new IllegalStateException("written: " + written.sizeBytes() + " bytes")))
+                    new IllegalStateException("Origin wrote a shard of unexpected size: " + written.sizeBytes() + " bytes")))
         .<Void>mapEmpty()
         .recover(cause -> {
           fail(KintsugiException.from(cause));

@@ -15,27 +15,26 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 
-/// Looks for the footer that all shards of a segment share, byte for byte the one that was
-/// committed: its hash stands in the catalog, and its MAC says that the cluster wrote it.
+/// Finds an intact copy of the footer that all shards of a segment share. The footer must match the
+/// hash in the catalog and carry a valid MAC of the cluster key.
 public final class FooterLocator {
   private final RepairContext bench;
   private final Segment segment;
   private final SegmentShardSet shards;
   private final Set<Integer> suspects = new HashSet<>();
 
-  /// What the search brought.
   sealed interface Result {}
 
   record Found(Buffer footer) implements Result {}
 
-  /// Shards whose footer should be sound and was not found so.
+  /// No footer was found; these shards should have had one but failed to return it.
   record Suspect(Set<Integer> indexes) implements Result {
     public Suspect {
       indexes = Set.copyOf(indexes);
     }
   }
 
-  /// The footer is the committed one, and yet nothing may be built by it.
+  /// The footer matches the committed hash, but its manifest is unusable.
   record Refused(String reason) implements Result {}
 
   FooterLocator(RepairContext bench, Segment segment, SegmentShardSet shards) {
@@ -44,7 +43,7 @@ public final class FooterLocator {
     this.shards = shards;
   }
 
-  /// The header of one shard, as the catalog's row tells it.
+  /// Derives a shard's header from the catalog's segment record.
   public static ShardHeader header(Segment segment, int index) {
     var geometry = new ErasureGeometry(segment.layout().k(), segment.layout().m());
     return ShardHeader.of(
@@ -54,7 +53,7 @@ public final class FooterLocator {
         segment.footerBytes());
   }
 
-  /// Reads the footer of one shard after the other, the preferred first, until one is whole.
+  /// Tries the shards one at a time, starting with the preferred indexes.
   Future<Result> find(List<Integer> preferred) {
     var order = new ArrayList<Integer>();
     preferred.stream().filter(index -> shards.get(index).hasFooter()).forEach(order::add);
@@ -99,12 +98,12 @@ public final class FooterLocator {
           manifest.shardSha256().equals(segment.shardSha256())
                   && manifest.describes(header(segment, 0))
               ? new Found(Buffer.buffer(footer))
-              : new Refused("manifest and catalog do not say the same");
+              : new Refused("the manifest does not match the catalog");
       case ShardFooter.Decoded.UnknownKey _ ->
           new Refused("the manifest was sealed with a key that this node does not have");
-      case ShardFooter.Decoded.UnknownFormat() -> new Refused("the manifest is of a later format");
+      case ShardFooter.Decoded.UnknownFormat() -> new Refused("the manifest has a newer format than this node supports");
       case ShardFooter.Decoded.BadChecksum() -> new Refused("the committed manifest is damaged");
-      case ShardFooter.Decoded.BadMac() -> new Refused("the committed manifest has a wrong MAC");
+      case ShardFooter.Decoded.BadMac() -> new Refused("the committed manifest has an invalid MAC");
       case ShardFooter.Decoded.Malformed(var reason) ->
           new Refused("the committed manifest cannot be read: " + reason);
     };

@@ -8,17 +8,14 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 
-/// What is told of a repair that came to its end.
+/// Builds the result of a successful repair, including the validations shown to API clients.
 @Pure
 public final class HealResultFactory {
   private HealResultFactory() {}
 
-  /// How long the steps of a repair took.
   public record Times(long wholeNanos, long rebuildNanos, long readBackNanos) {}
 
-  /// @param repaired shards as they were before they were mended
-  /// @param present how many shards are sound now
-  /// @param allDeep every byte of all shards was looked at
+  /// @param repaired the repaired shards as observed before the repair
   public static HealResult of(
       ErasureLayout layout,
       Collection<ShardObservation> repaired,

@@ -14,7 +14,8 @@ import io.vertx.core.Future;
 import java.io.ByteArrayOutputStream;
 import java.util.List;
 
-/// A small shard, which goes out whole and shares a file with others; given up, it goes nowhere.
+/// Buffers a small rebuilt shard and appends it to a pack when sealed. Nothing is written if it is
+/// abandoned.
 final class PackShardTarget extends ShardTarget {
   private final RuntimeEnvironment env;
   private final String name;
@@ -56,7 +57,7 @@ final class PackShardTarget extends ShardTarget {
 
   private void written(RecordsWritten response) {
     if (response.records().size() != 1) {
-      fail(KintsugiException.of(FailureCode.INTERNAL_ERROR, "the origin answered something else"));
+      fail(KintsugiException.of(FailureCode.INTERNAL_ERROR, "Origin returned an unexpected number of results for a single pack record"));
       return;
     }
     var record = response.records().getFirst();

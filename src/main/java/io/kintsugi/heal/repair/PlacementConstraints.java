@@ -10,17 +10,17 @@ import io.kintsugi.format.WriteId;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// How what a segment lacks is placed: as its bucket says, just as if it were written.
+/// Placement parameters that make rebuilt shards follow the same rules as the original write.
 ///
-/// @param strategy of the bucket; empty: that of the pool
-/// @param spread that of its key where the key says where it lies, else a number of its own
-/// @param sizeBytes what the strategy goes by; null: what a shard takes
+/// @param strategy the bucket's strategy, or empty for the pool default
+/// @param spread the key hash under ConsistentHash, otherwise the write counter
+/// @param sizeBytes the size that the strategy considers, or null for the shard size
 @Pure
 public record PlacementConstraints(String strategy, long spread, @Nullable Long sizeBytes) {
   public static final String REPLICATED = "Replicated";
   private static final String BY_KEY = "ConsistentHash";
 
-  /// @param footer of the segment, as it was committed
+  /// @param footer the segment's committed footer
   static PlacementConstraints of(HealTask task, byte[] footer, KeyRing keys) {
     var segment = task.segment();
     var strategy = Objects.requireNonNullElse(task.strategy(), "");
@@ -31,8 +31,8 @@ public record PlacementConstraints(String strategy, long spread, @Nullable Long 
         strategy, strategy.equals(BY_KEY) ? ofKey(footer, keys, own) : own, small ? 0L : null);
   }
 
-  /// A completed upload counts its pieces anew; only the manifest tells which number one was
-  /// written with.
+  /// Completing a multipart upload renumbers its segments, so the original number must come from
+  /// the manifest.
   private static long ofKey(byte[] footer, KeyRing keys, long otherwise) {
     if (!(ShardFooter.decode(footer, keys) instanceof ShardFooter.Decoded.Ok(var manifest))) {
       return otherwise;

@@ -9,11 +9,7 @@ import io.kintsugi.heal.queue.HealWriteSession;
 import io.kintsugi.heal.throttle.HealMemoryBudget;
 import io.kintsugi.heal.throttle.HealRateLimiter;
 
-/// What repairs share.
-///
-/// @param turns to move bytes to and from origins
-/// @param portions in which bytes are moved
-/// @param absences what is known of origins that are away
+/// The services shared by all repairs on a node.
 public record RepairContext(
     RuntimeEnvironment env,
     HealWriteSession session,
@@ -23,7 +19,6 @@ public record RepairContext(
     OutageMonitor absences,
     RebalanceCoordinator relocations,
     HealCommitBatcher endings) {
-  /// For what cannot wait.
   RepairContext atOnce() {
     return new RepairContext(
         env, session, keys, HealRateLimiter.AT_ONCE, portions, absences, relocations, endings);

@@ -13,10 +13,10 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
 
-/// What can be done for a segment, decided from what is known of its shards.
+/// The next step of a segment repair, decided from the observed state of its shards.
 @Pure
 sealed interface RepairPlan {
-  /// Read these, rebuild those. A shard of which only header or footer is damaged can be both.
+  /// Rebuild `targets` from `sources`. A shard with only a damaged header or footer can be in both.
   record Rebuild(List<Integer> sources, List<Integer> targets) implements RepairPlan {
     public Rebuild {
       sources = List.copyOf(sources);
@@ -24,25 +24,24 @@ sealed interface RepairPlan {
     }
   }
 
-  /// No shard is damaged, and all can be reached.
+  /// All shards are reachable and undamaged.
   record NothingWrong() implements RepairPlan {}
 
-  /// Look at these more deeply before anything is decided.
+  /// Verify these shards fully, then decide again.
   record LookFirst(List<Integer> indexes) implements RepairPlan {
     public LookFirst {
       indexes = List.copyOf(indexes);
     }
   }
 
-  /// It may be possible later.
+  /// Some shards are unavailable; retry later.
   record NotNow(String reason) implements RepairPlan {}
 
-  /// Too much is gone, and nothing that could come back would change it.
+  /// Too many shards are lost, even if all unavailable ones return.
   record Unrecoverable(String reason) implements RepairPlan {}
 
-  /// Sources are sound shards first, seen deeply before presumed ones; those on healthy origins,
-  /// and of lower priority number, before others; data before parity; then those of which only
-  /// header or footer is damaged.
+  /// Prefers healthy shards, then fully verified ones, then better-ranked origins, then data over
+  /// parity.
   private static Comparator<ShardObservation> bestSourceFirst(
       Function<ShardObservation, OriginRank> ranks) {
     return Comparator.comparing((ShardObservation shard) -> !shard.isHealthy())
@@ -51,18 +50,18 @@ sealed interface RepairPlan {
         .thenComparingInt(ShardObservation::index);
   }
 
-  /// Decides where all origins are equally good.
+  /// Decides with all origins ranked equally.
   static RepairPlan of(
       ErasureLayout layout, Collection<ShardObservation> shards, Set<Integer> distrusted) {
     return of(layout, shards, distrusted, _ -> OriginRank.of(null));
   }
 
-  /// Decides.
+  /// Decides the next step.
   ///
-  /// @param shards one per index
-  /// @param distrusted shards that could not be read well in this attempt, though nothing was found
-  ///   wrong with them: neither sources nor targets
-  /// @param ranks how good the origin of a shard is
+  /// @param shards one observation per shard index
+  /// @param excludedShards shards that verify but failed to read in this attempt; not used as
+  ///     sources
+  /// @param ranks the read preference of a shard's origin
   static RepairPlan of(
       ErasureLayout layout,
       Collection<ShardObservation> shards,
@@ -93,7 +92,7 @@ sealed interface RepairPlan {
     if (targets.isEmpty()) {
       return away == 0
           ? new NothingWrong()
-          : new NotNow(count(away) + " cannot be read now; nothing else is wrong");
+          : new NotNow(count(away) + " cannot be read now; no damage was found");
     }
     if (usable.size() >= layout.k() && footers > 0) {
       usable.sort(bestSourceFirst(ranks));
@@ -101,7 +100,7 @@ sealed interface RepairPlan {
           usable.stream().limit(layout.k()).map(ShardObservation::index).sorted().toList();
       return new Rebuild(sources, targets.stream().sorted().toList());
     }
-    // What is absent may yet return.
+    // Origins that are out may still return.
     return shortage(layout, usable.size(), away + absent, unclear);
   }
 
@@ -113,8 +112,8 @@ sealed interface RepairPlan {
     boolean blocks = usable >= layout.k();
     var reason =
         blocks
-            ? "no shard within reach has a sound footer; what can still be read can be put again"
-            : "%d of the %d shards it takes can be read".formatted(usable, layout.k());
+            ? "no reachable shard has an intact footer; upload the object again if it is still readable"
+            : "only %d of the %d required shards are readable".formatted(usable, layout.k());
     boolean hope = blocks ? away > 0 : usable + away >= layout.k();
     return hope
         ? new NotNow(reason + "; " + count(away) + " cannot be read now")
@@ -125,9 +124,9 @@ sealed interface RepairPlan {
     return shards + (shards == 1 ? " shard" : " shards");
   }
 
-  /// Whether nothing is left to do or to note after these moves: each puts a file in the place of
-  /// one on the same origin, every other shard is sound and there once, and not all of them were
-  /// read, which would count as a verification of the segment.
+  /// Returns whether the moves finish the repair with nothing else to record: each replaces a file
+  /// on the same origin, all other shards are healthy and not duplicated, and the segment was not
+  /// fully verified (a full verification must be recorded separately).
   static boolean isWholeAfter(
       Segment segment, Collection<ShardObservation> shards, List<Move> moves) {
     var others =

@@ -5,7 +5,8 @@ import io.kintsugi.core.Pure;
 import java.util.Collection;
 import org.jspecify.annotations.Nullable;
 
-/// Names a repair by what it was made from.
+/// Determines the strategy name reported for a repair. The name refers to the source: lost parity
+/// is a `DataShardRepair`, and lost data is a `ParityShardRepair`.
 @Pure
 final class RepairStrategyClassifier {
   static final String DATA = "DataShardRepair";
@@ -16,8 +17,8 @@ final class RepairStrategyClassifier {
 
   private RepairStrategyClassifier() {}
 
-  /// The name, by the shards that were damaged; null if none was. Where blocks were lost too, a
-  /// damaged header or footer elsewhere does not change the name.
+  /// Returns null if nothing was repaired. Header or footer damage counts only if no blocks were
+  /// lost.
   static @Nullable String name(ErasureLayout layout, Collection<ShardObservation> repaired) {
     if (repaired.isEmpty()) {
       return null;

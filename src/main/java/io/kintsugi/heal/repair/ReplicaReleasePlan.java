@@ -8,18 +8,17 @@ import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/// What becomes of whole copies that are to leave their origins where every other origin has one
-/// already: they are given up, if those that stay are enough.
+/// Decides whether replicas on a draining or removed origin can be dropped instead of moved. This
+/// applies when every other origin already holds a replica.
 @Pure
 sealed interface ReplicaReleasePlan {
-  /// Drop their rows.
   record GiveUp(List<Trim> trims) implements ReplicaReleasePlan {
     public GiveUp {
       trims = List.copyOf(trims);
     }
   }
 
-  /// Read these whole first: nothing is given up for what nobody has seen.
+  /// Verify these remaining replicas fully before dropping any other.
   record LookFirst(List<Integer> indexes) implements ReplicaReleasePlan {
     public LookFirst {
       indexes = List.copyOf(indexes);
@@ -28,18 +27,14 @@ sealed interface ReplicaReleasePlan {
 
   record NotNow(String reason) implements ReplicaReleasePlan {}
 
-  /// Decides.
-  ///
-  /// @param staying all other copies
-  /// @param enough so many must stay; null: nobody said how many
-  /// @param settled whether an origin can be relied on for good
+  /// @param minCopies the number of replicas that must remain, or null if unknown
   static ReplicaReleasePlan of(
       Collection<ShardObservation> leaving,
       Collection<ShardObservation> staying,
       @Nullable Integer enough,
       Predicate<String> settled) {
     if (staying.stream().anyMatch(copy -> !copy.isHealthy() && !copy.isAbsent())) {
-      return new NotNow("a copy that is to stay is not known to be sound");
+      return new NotNow("a remaining copy is not known to be intact");
     }
     var sound =
         staying.stream()
@@ -51,7 +46,7 @@ sealed interface ReplicaReleasePlan {
     long copies = sound.stream().map(copy -> copy.location().originId()).distinct().count();
     if (enough == null || copies < Math.max(1, enough)) {
       return new NotNow(
-          "%d copies would stay, and %s must (replication_factor, min_healthy_backends)"
+          "%d copies would remain, but %s are required (replication_factor, min_healthy_backends)"
               .formatted(copies, enough));
     }
     var unseen = sound.stream().limit(Math.max(1, enough)).filter(copy -> !copy.deep()).toList();

@@ -12,15 +12,15 @@ import io.vertx.core.Future;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
-/// Has a sound segment written anew with its bucket's full layout, once it is its turn at all
-/// origins that it is read from.
+/// Requests that the object service rewrite an intact segment with its bucket's full erasure
+/// layout, subject to the heal rate limit of each source origin.
 final class RestripeTask {
   private final RepairContext bench;
   private final RuntimeEnvironment env;
   private final HealClaim claim;
   private final Segment segment;
 
-  /// @param segment with the rows that it may be read from
+  /// @param segment the segment, restricted to the locations that may be read
   RestripeTask(RepairContext bench, HealClaim claim, Segment segment) {
     this.bench = bench;
     env = bench.env();
@@ -28,7 +28,7 @@ final class RestripeTask {
     this.segment = segment;
   }
 
-  /// @param done what ends the claim if it was done, or need not be
+  /// @param onSuccess supplies the outcome if the restripe succeeds or is unnecessary
   Future<End> run(Supplier<Future<End>> done) {
     var task = claim.task();
     var version = task.versionId();

@@ -27,12 +27,15 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// One task, from the first look to the last word. It only ever adds: new names, and rows swapped
-/// to them one by one; whatever breaks off in between leaves nothing but names that nobody knows.
+/// Repairs one segment: verifies its shards, reconstructs the damaged ones, reads them back and
+/// updates their locations by compare-and-set.
+///
+/// A repair never overwrites a file, so a crash leaves only orphans. Confined to the heal event
+/// loop.
 public final class SegmentRepair {
   private static final Logger LOG = LoggerFactory.getLogger(SegmentRepair.class);
 
-  /// Passes of one attempt beyond one for each shard; then others have their turn.
+  /// An attempt may run one reconstruction pass per shard plus this many before it is requeued.
   private static final int SPARE_PASSES = 3;
 
   private final RepairContext bench;
@@ -73,12 +76,12 @@ public final class SegmentRepair {
     return claim;
   }
 
-  /// How long ago it was claimed.
+  /// Returns the time since the task was claimed.
   public Duration age() {
     return Duration.ofNanos(env.nanos() - beginNanos);
   }
 
-  /// Does what can be done. Never fails: every trouble is an end of its own.
+  /// Runs the repair. Never fails; errors become outcomes.
   public Future<End> run() {
     if (verdict != null) {
       return Future.succeededFuture(verdict);
@@ -87,7 +90,7 @@ public final class SegmentRepair {
     return shards.look(claim.task()).compose(_ -> step()).otherwise(this::trouble);
   }
 
-  /// Stops as soon as possible, with this end unless a better one is reached first.
+  /// Stops the repair as soon as possible with the given outcome, unless it completes first.
   public void breakOff(End end) {
     if (verdict == null) {
       verdict = end;
@@ -101,7 +104,7 @@ public final class SegmentRepair {
     return verdict != null;
   }
 
-  /// Whether the queue knows of its end already.
+  /// Returns whether a batched commit has already stored the outcome.
   public boolean isRecorded() {
     return moving.hasEnded();
   }
@@ -112,7 +115,7 @@ public final class SegmentRepair {
       return verdict;
     }
     if (failure.is(FailureCode.INTERNAL_ERROR)) {
-      LOG.error("task={} failed", claim.task().taskId(), cause);
+      LOG.error("Heal failed unexpectedly task={}", claim.task().taskId(), cause);
     }
     return retry(failure.text());
   }
@@ -148,7 +151,6 @@ public final class SegmentRepair {
     };
   }
 
-  /// Where nothing is to be moved, all is done.
   private Future<End> relocate() {
     return switch (ShardMovePlan.next(claim, shards, distrusted, repaired.isEmpty())) {
       case ShardMovePlan.Copy(var indexes, var places) -> rebuild(indexes, indexes, places);
@@ -157,7 +159,7 @@ public final class SegmentRepair {
     };
   }
 
-  /// All that was reported is mended; what cannot be reached was not reported.
+  /// Succeeds despite unreachable shards if none of them was reported and no damage remains.
   private Future<End> notNow(String reason) {
     if (claim.isMove()) {
       return relocate();
@@ -170,11 +172,11 @@ public final class SegmentRepair {
     return damaged || !reportedSound ? Future.succeededFuture(retry(reason)) : done(null);
   }
 
-  /// What lacks only absent shards and finds no place for them waits for one, outside of the queue:
-  /// it is looked for again whenever a place may have come.
+  /// Ends a task that only lacks a destination for shards on out origins. [OutageMonitor] queues it
+  /// again when the pool changes.
   private Future<End> noSpare() {
     var reason =
-        BackfillBlockReason.NO_SPARE_DOMAIN + ": no failure domain is free for what is absent";
+        BackfillBlockReason.NO_SPARE_DOMAIN + ": no spare failure domain for the shards of out origins";
     return claim.isCheckOfAll()
         ? Future.succeededFuture(retry(reason))
         : trimmed(() -> done(reason));
@@ -199,19 +201,19 @@ public final class SegmentRepair {
             bytesWritten()));
   }
 
-  /// Drops what is there twice. A damaged copy that must stay for now keeps the task open: at a
-  /// good end what was reported of it would be forgotten.
+  /// Drops excess copies, then continues. A damaged copy that cannot be dropped yet keeps the task
+  /// open, because success would clear its damage report.
   private Future<End> trimmed(Supplier<Future<End>> next) {
     return doubles
         .drop()
         .compose(left ->
             left.isEmpty()
                 ? next.get()
-                : Future.succeededFuture(retry("no damaged copy can be dropped yet")));
+                : Future.succeededFuture(retry("a damaged excess copy cannot be dropped yet")));
   }
 
-  /// New sums over wrong bytes would hide for ever that they are wrong: only from what hashes to
-  /// what the manifest says is anything written anew.
+  /// Verifies every shard against its manifest hash first. Restriping computes new checksums, which
+  /// would hide existing corruption permanently.
   private Future<End> relay() {
     if (proven) {
       return new RestripeTask(bench, claim, shards.sound()).run(() -> done(null));
@@ -221,16 +223,16 @@ public final class SegmentRepair {
     return shards.lookAll(all, Depth.FORENSIC).compose(_ -> step());
   }
 
-  /// A look that sees less must not take back what one that sees more has found.
+  /// Never decreases, so that a shallower check cannot override the finding of a deeper one.
   private Depth depth() {
     return proven || forensic ? Depth.FORENSIC : Depth.DEEP;
   }
 
-  /// @param places where the targets go; null: wherever there is room
+  /// @param destinations origins by target index, or null to use normal placement
   private Future<End> rebuild(
       List<Integer> sources, List<Integer> targets, @Nullable Map<Integer, OriginState> places) {
     if (++passes > segment.layout().shards() + SPARE_PASSES) {
-      return Future.succeededFuture(retry("it did not come to an end in " + passes + " passes"));
+      return Future.succeededFuture(retry("the repair did not finish in " + passes + " passes"));
     }
     var footers = new FooterLocator(bench, segment, shards);
     return footers
@@ -242,14 +244,13 @@ public final class SegmentRepair {
                       ? placeAndBuild(sources, targets, footer.getBytes())
                       : build(sources, places, footer.getBytes());
               case FooterLocator.Suspect(var indexes) when indexes.isEmpty() ->
-                  Future.succeededFuture(retry("no sound footer can be read now"));
+                  Future.succeededFuture(retry("no intact footer is readable"));
               case FooterLocator.Suspect(var indexes) -> suspect(indexes);
               case FooterLocator.Refused(var reason) -> Future.succeededFuture(retry(reason));
             });
   }
 
-  /// A shard that could not be read well is looked at where it lies. If nothing is wrong there, it
-  /// is left alone in this attempt, both as a source and as a target.
+  /// Verifies shards that failed to read. Those that verify are excluded from this attempt.
   private Future<End> suspect(Set<Integer> indexes) {
     return shards
         .lookAll(indexes, depth())
@@ -275,7 +276,7 @@ public final class SegmentRepair {
     return !claim.isMove() && targets.stream().allMatch(shards::isAway)
         ? noSpare()
         : Future.succeededFuture(
-            retry("no origin can take " + targets.size() + " rebuilt shards now"));
+            retry("no origin is available for " + targets.size() + " rebuilt shards"));
   }
 
   private Future<End> release() {
@@ -284,7 +285,7 @@ public final class SegmentRepair {
           doubles
               .drop(trims)
               .compose(all ->
-                  all ? step() : Future.succeededFuture(retry("a copy cannot be given up yet")));
+                  all ? step() : Future.succeededFuture(retry("a replica cannot be dropped yet")));
       case ReplicaReleasePlan.LookFirst(var indexes) ->
           shards.lookAll(indexes, depth()).compose(_ -> step());
       case ReplicaReleasePlan.NotNow(var reason) -> Future.succeededFuture(retry(reason));
@@ -346,17 +347,17 @@ public final class SegmentRepair {
         : move(written);
   }
 
-  /// Every block was sound and yet the sum is wrong: a source was written wrong from the start. A
-  /// look at whole shards finds which; if none is found, nothing is written.
+  /// Valid blocks with a wrong shard hash mean that a source was written incorrectly. Rehashes the
+  /// sources to identify it; if none is identified, nothing is committed.
   private Future<End> mismatch(List<Integer> sources, ShardReconstructor.Outcome outcome) {
     LOG.error(
-        "task={} writeId={} shards={} do not hash to what the manifest says",
+        "Rebuilt shards do not match the manifest hashes task={} writeId={} shards={}",
         claim.task().taskId(),
         segment.writeId(),
         outcome.mismatched());
     if (forensic) {
       return Future.succeededFuture(
-          retry("the rebuilt shards do not hash to what the manifest says"));
+          retry("the rebuilt shards do not match the manifest hashes"));
     }
     forensic = true;
     return shards.lookAll(sources, Depth.FORENSIC).compose(_ -> step());
@@ -396,13 +397,13 @@ public final class SegmentRepair {
         .recover(moving::refused);
   }
 
-  /// The rows had changed: the segment has died, or somebody else was quicker.
+  /// The compare-and-set failed because the segment was deleted or its shards were moved.
   private Future<End> notMoved() {
     return moving
         .isAlive()
         .map(alive ->
             alive
-                ? retry("its shards were moved by somebody else")
+                ? retry("the shard locations were changed concurrently")
                 : End.of(End.GONE, "the object was overwritten or deleted"));
   }
 }

@@ -32,7 +32,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// The shards of one segment: what is known of them, how to look at them, where new ones can go.
+/// Tracks the observed state of a segment's shards during a repair, verifies them on their origins
+/// and chooses destinations for new copies.
 final class SegmentShardSet {
   private final RuntimeEnvironment env;
   private final HealRateLimiter turns;
@@ -44,7 +45,7 @@ final class SegmentShardSet {
   private final Map<Integer, List<ShardObservation>> copies = new TreeMap<>();
   private final Map<String, OriginState> origins = new HashMap<>();
 
-  /// Attempts that were said to be absent when the task was claimed.
+  /// Attempt ids of the copies that the task reported as ABSENT.
   private final Set<String> absent = new HashSet<>();
 
   private @Nullable Integer enough;
@@ -68,19 +69,19 @@ final class SegmentShardSet {
   ShardObservation get(int index) {
     var shard = known.get(index);
     if (shard == null) {
-      throw new IllegalStateException("nobody looked at shard " + index);
+      throw new IllegalStateException("No observation for shard " + index);
     }
     return shard;
   }
 
-  /// The attempt that a new copy takes the place of. What is absent is not replaced: it gets a copy
-  /// beside it.
+  /// Returns the attempt id that a new copy replaces, or null for an ABSENT shard, which is kept in
+  /// addition to the new copy.
   @Nullable String replaced(int index) {
     var shard = get(index);
     return shard.isAbsent() ? null : shard.location().attemptId();
   }
 
-  /// A shard was mended, in place of a copy of it or beside one that is absent.
+  /// Records a committed new copy.
   void learn(ShardObservation shard) {
     var before = get(shard.index());
     var rows = new ArrayList<>(locations.getOrDefault(shard.index(), List.of()));
@@ -96,17 +97,14 @@ final class SegmentShardSet {
     known.put(shard.index(), shard);
   }
 
-  /// How good the origin of a shard is to read from.
   OriginRank rank(ShardObservation shard) {
     return OriginRank.of(origins.get(shard.location().originId()));
   }
 
-  /// What is known of every copy of a shard.
   List<ShardObservation> copies(int index) {
     return List.copyOf(copies.getOrDefault(index, List.of()));
   }
 
-  /// The row of a copy was dropped, and another stayed.
   void forget(int index, String attemptId) {
     var rows = new ArrayList<>(locations.getOrDefault(index, List.of()));
     rows.removeIf(at -> at.attemptId().equals(attemptId));
@@ -125,7 +123,6 @@ final class SegmentShardSet {
     }
   }
 
-  /// The segment with the rows of sound copies alone.
   Segment sound() {
     var rows =
         copies.values().stream()
@@ -145,7 +142,8 @@ final class SegmentShardSet {
     return isComplete() && known.values().stream().allMatch(ShardObservation::deep);
   }
 
-  /// What there is to be of it: whole copies that were given up have no row, and are not missed.
+  /// Returns the layout without replicas that were deliberately dropped and are therefore not
+  /// missing.
   ErasureLayout kept() {
     return segment.layout().k() == 1 && !locations.isEmpty()
         ? new ErasureLayout(1, locations.size() - 1)
@@ -161,8 +159,8 @@ final class SegmentShardSet {
     return known.values().stream().filter(ShardObservation::isHealthy).count();
   }
 
-  /// The first look: deep at what was reported (at everything, if nothing was), and at the rest
-  /// whether it is there.
+  /// Fully verifies the reported shards (all shards if none was reported) and checks that the
+  /// others exist.
   Future<Void> look(HealTask task) {
     var reported = new HashSet<Integer>();
     for (var damage : task.known()) {
@@ -184,7 +182,7 @@ final class SegmentShardSet {
         });
   }
 
-  /// Where a copy is to be dropped, all copies of that shard are looked at.
+  /// A trim verifies all copies of each duplicated shard.
   private boolean isSuspect(HealTask task, Set<Integer> reported, int index) {
     if (HealClaim.isOnDemand(task)) {
       return true;
@@ -216,9 +214,9 @@ final class SegmentShardSet {
   private Future<Void> look(int index, Depth depth) {
     var rows = locations.getOrDefault(index, List.of());
     if (rows.isEmpty()) {
-      // No row, so nothing that a new copy could be swapped for.
+      // Without a location row there is nothing to compare-and-set against.
       var nowhere = new ShardLocation(index, "", "", "", false);
-      known.put(index, ShardObservation.of(nowhere, ShardStatus.UNKNOWN, false, "it has no row"));
+      known.put(index, ShardObservation.of(nowhere, ShardStatus.UNKNOWN, false, "no location in the catalog"));
       return Future.succeededFuture();
     }
     var looks = rows.stream().map(location -> lookAt(location, depth)).toList();
@@ -235,7 +233,7 @@ final class SegmentShardSet {
   private Future<ShardObservation> lookAt(ShardLocation location, Depth depth) {
     var certain =
         relocations.isRemoved(location.originId())
-            ? ShardObservation.of(location, ShardStatus.MISSING, true, "its origin was removed")
+            ? ShardObservation.of(location, ShardStatus.MISSING, true, "origin was removed")
             : ShardObservation.withoutLook(location, origins.get(location.originId()));
     var look = certain == null ? verify(location, depth) : Future.succeededFuture(certain);
     return look.map(shard -> {
@@ -245,20 +243,20 @@ final class SegmentShardSet {
     });
   }
 
-  /// Whether a shard is out of reach for good though its origin is here, as on a bad sector.
+  /// Returns whether a shard is persistently unreadable on a stable origin, as with a bad sector.
   private boolean isUnreadable(ShardObservation shard) {
     return shard.evidence() == ShardStatus.UNREACHABLE
         && absent.contains(shard.location().attemptId())
         && absences.isSettled(shard.location().originId());
   }
 
-  /// Whether a shard is absent because its origin is: then it is looked for when that returns.
+  /// Distinguishes a shard that is ABSENT because of an outage from one on a bad sector.
   boolean isAway(int index) {
     var shard = get(index);
     return shard.isAbsent() && !absences.isSettled(shard.location().originId());
   }
 
-  /// What one place holds; what cannot be asked is unreachable.
+  /// Verifies one copy. A failed request yields UNREACHABLE.
   Future<ShardObservation> verify(ShardLocation location, Depth depth) {
     boolean whole = depth == Depth.DEEP || depth == Depth.FORENSIC;
     var turn =
@@ -281,10 +279,10 @@ final class SegmentShardSet {
                 location, ShardStatus.UNREACHABLE, false, KintsugiException.from(cause).text()));
   }
 
-  /// Where the targets can be written: where they were, if that place can be used, else on origins
-  /// that hold nothing of this segment. Targets without a place are left out.
+  /// Keeps each target on its current origin if that is writable, and otherwise places it on an
+  /// origin without a shard of this segment. Omits targets that have no destination.
   ///
-  /// @param refused origins that just failed
+  /// @param failedOrigins origins that failed a write in this attempt
   Future<Map<Integer, OriginState>> place(
       List<Integer> targets, Set<String> refused, PlacementConstraints terms) {
     return refreshOrigins()
@@ -311,7 +309,6 @@ final class SegmentShardSet {
         });
   }
 
-  /// Sound shards that lie where they are to be moved from.
   List<Integer> leaving() {
     return known.values().stream()
         .filter(shard -> shard.isHealthy() && relocations.isLeaving(shard.location().originId()))
@@ -319,12 +316,11 @@ final class SegmentShardSet {
         .toList();
   }
 
-  /// Of whole copies those that are to leave, whatever they are; those of removed origins too.
+  /// Returns the copies on draining or removed origins, whatever their state.
   List<ShardObservation> departing() {
     return copies.values().stream().flatMap(List::stream).filter(this::departs).toList();
   }
 
-  /// What may become of them when no place was found for them.
   ReplicaReleasePlan release() {
     var staying =
         copies.values().stream().flatMap(List::stream).filter(copy -> !departs(copy)).toList();
@@ -336,20 +332,19 @@ final class SegmentShardSet {
     return relocations.isLeaving(origin) || relocations.isRemoved(origin);
   }
 
-  /// Whether a shard lies where it is to be moved from, and cannot be read now.
   boolean isStuck() {
     return known.values().stream()
         .anyMatch(
             shard -> !shard.isHealthy() && relocations.isLeaving(shard.location().originId()));
   }
 
-  /// The move that evens out most; empty if there is none.
+  /// Returns the best rebalancing move as index and destination, or an empty map.
   Map<Integer, OriginState> evened() {
     var move = relocations.choose(known.values(), origins.values(), segment.shardBytes());
     return move == null ? Map.of() : Map.of(move.index(), move.to());
   }
 
-  /// What is absent keeps no failure domain taken: it is not there.
+  /// ABSENT copies do not occupy a failure domain.
   private Set<String> occupied(List<Integer> homeless) {
     var occupied = new HashSet<String>();
     copies.forEach((index, seen) -> {

@@ -25,7 +25,7 @@ import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Swaps rows to rebuilt shards, one compare-and-set each.
+/// Updates a segment's shard locations in the catalog, with one compare-and-set per shard.
 public final class ShardLocationCommitter {
   private static final Logger LOG = LoggerFactory.getLogger(ShardLocationCommitter.class);
   private static final List<Duration> AGAIN =
@@ -44,10 +44,10 @@ public final class ShardLocationCommitter {
     segment = claim.task().segment();
   }
 
-  /// Swaps the rows and ends the claim together with those of others, where that is all that is
-  /// left.
+  /// Commits the moves and completes the task through [HealCommitBatcher] if they finish the
+  /// repair.
   ///
-  /// @param alone how to go on otherwise, or if that fails
+  /// @param fallback runs if batching does not apply or fails
   Future<End> swapAndEnd(
       SegmentShardSet shards,
       List<Move> moves,
@@ -69,12 +69,11 @@ public final class ShardLocationCommitter {
         });
   }
 
-  /// Whether the claim ended with a swap.
   boolean hasEnded() {
     return ended;
   }
 
-  /// A conflict says that the claim is somebody else's now; any other failure stays one.
+  /// Maps CONFLICT to a lost claim and propagates other failures.
   Future<End> refused(Throwable cause) {
     var failure = KintsugiException.from(cause);
     if (!failure.is(FailureCode.CONFLICT)) {
@@ -86,7 +85,7 @@ public final class ShardLocationCommitter {
     return Future.succeededFuture(End.of(End.LOST, failure.text()));
   }
 
-  /// A move of unknown outcome is asked for again; it changes nothing twice.
+  /// Commits the moves. Idempotent, and retried if the result is unknown.
   Future<ShardsMoved> swap(List<Move> moves) {
     var task = claim.task();
     var request =
@@ -94,15 +93,13 @@ public final class ShardLocationCommitter {
     return insist(env, CatalogHealContract.MOVE_SHARDS, request);
   }
 
-  /// Asks for what changes nothing twice, and again a few times while its outcome is unknown.
+  /// Sends an idempotent request and retries while its result is unknown.
   public static <Q extends Record, A extends Record> Future<A> insist(
       RuntimeEnvironment env, RpcMethod<Q, A> call, Q request) {
     return RetryPolicy.run(env, AGAIN, () -> env.bus().request(call, request));
   }
 
-  /// Drops rows of copies that are not needed; what could not be dropped now is another time.
-  ///
-  /// @return attempts whose rows were dropped
+  /// Drops the locations of excess copies and returns the attempt ids that the catalog dropped.
   Future<Set<String>> trim(List<Trim> trims) {
     var task = claim.task();
     var request =
@@ -111,7 +108,7 @@ public final class ShardLocationCommitter {
         .request(CatalogOutageContract.TRIM_SHARDS, request)
         .onSuccess(trimmed ->
             LOG.info(
-                "task={} writeId={} copies dropped={} of {}",
+                "Dropped excess shard copies task={} writeId={} dropped={} requested={}",
                 task.taskId(),
                 segment.writeId(),
                 trimmed.attemptIds().size(),
@@ -119,7 +116,6 @@ public final class ShardLocationCommitter {
         .map(trimmed -> Set.copyOf(trimmed.attemptIds()));
   }
 
-  /// Whether the segment is still alive.
   Future<Boolean> isAlive() {
     return env.bus()
         .request(CatalogPackContract.FIND_SHARDS, new FindShards(List.of(segment.writeId())))

@@ -8,12 +8,12 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// What is to be moved of a segment of which nothing is wrong. Each shard is read from itself
-/// alone, every block of it checked, and its row points to the copy only once that was read back.
+/// Decides which intact shards a drain or rebalance task moves. A move copies the shard from its
+/// current location, with the same verification as a repair.
 sealed interface ShardMovePlan {
-  /// Bring these elsewhere.
+  /// Copy these shards to other origins.
   ///
-  /// @param places where each goes; null: wherever there is room
+  /// @param destinations origins by shard index, or null to use normal placement
   record Copy(List<Integer> indexes, @Nullable Map<Integer, OriginState> places)
       implements ShardMovePlan {
     public Copy {
@@ -22,15 +22,11 @@ sealed interface ShardMovePlan {
     }
   }
 
-  /// It cannot be done now.
   record Stuck(String reason) implements ShardMovePlan {}
 
   record Nothing() implements ShardMovePlan {}
 
-  /// Decides.
-  ///
-  /// @param distrusted shards that could not be read in this attempt, though nothing is wrong there
-  /// @param first nothing was moved in this attempt yet
+  /// @param excludedShards shards that verify but failed to read in this attempt
   static ShardMovePlan next(
       HealClaim claim, SegmentShardSet shards, Set<Integer> distrusted, boolean first) {
     if (claim.isRebalance()) {
@@ -47,17 +43,17 @@ sealed interface ShardMovePlan {
       return new Copy(readable, null);
     }
     return shards.isStuck() || !leaving.isEmpty()
-        ? new Stuck("what is to leave cannot be read now")
+        ? new Stuck("a shard on the draining origin cannot be read now")
         : rest(claim, shards);
   }
 
-  /// A good end would call healthy what was reported and cannot be read, and try it again at once.
+  /// Succeeding would mark a reported, unreadable shard as healthy and retry it without backoff.
   private static ShardMovePlan rest(HealClaim claim, SegmentShardSet shards) {
     var reported = claim.task().known().stream().map(Damage::attemptId).toList();
     boolean unread =
         shards.known().stream()
             .anyMatch(
                 shard -> !shard.isHealthy() && reported.contains(shard.location().attemptId()));
-    return unread ? new Stuck("a shard that was reported cannot be read now") : new Nothing();
+    return unread ? new Stuck("a reported shard cannot be read now") : new Nothing();
   }
 }

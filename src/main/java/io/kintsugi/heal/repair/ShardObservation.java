@@ -10,11 +10,11 @@ import io.kintsugi.core.Pure;
 import java.util.Comparator;
 import org.jspecify.annotations.Nullable;
 
-/// What a repair knows of one shard.
+/// The observed state of one copy of a shard.
 ///
-/// @param manifestOnly its blocks are sound, its header or footer is not
-/// @param deep every block was looked at; else it was seen to be there with the right size
-/// @param hasFooter it bears the footer that was committed, sound, whatever else is wrong with it
+/// @param manifestOnly whether the damage is limited to the header or footer
+/// @param deep whether every block was verified, not only existence and size
+/// @param hasFooter whether the copy has the intact committed footer, regardless of other damage
 @Pure
 public record ShardObservation(
     ShardLocation location,
@@ -25,17 +25,17 @@ public record ShardObservation(
     String detail) {
   private static final String OURS = "ours";
 
-  /// What needs no look: null if the shard must be looked at.
+  /// Derives the state without I/O, or returns null if the shard must be verified on its origin.
   public static @Nullable ShardObservation withoutLook(
       ShardLocation location, @Nullable OriginState origin) {
     if (!location.landed()) {
-      return of(location, ShardStatus.MISSING, true, "it was never written there");
+      return of(location, ShardStatus.MISSING, true, "shard was never written");
     }
     if (origin == null || !origin.marker().equals(OURS)) {
-      return of(location, ShardStatus.UNREACHABLE, false, "its origin cannot be used now");
+      return of(location, ShardStatus.UNREACHABLE, false, "origin is unavailable");
     }
     if (!location.incarnation().equals(origin.incarnation())) {
-      return of(location, ShardStatus.MISSING, true, "its origin was replaced");
+      return of(location, ShardStatus.MISSING, true, "origin was replaced");
     }
     return null;
   }
@@ -46,7 +46,7 @@ public record ShardObservation(
         location, evidence, false, deep, evidence == ShardStatus.HEALTHY, detail);
   }
 
-  /// What a finding says of a shard of this segment.
+  /// Compares an origin's finding with the size and footer hash in the catalog.
   public static ShardObservation of(
       Segment segment, ShardLocation location, ShardFinding finding, Depth depth) {
     boolean deep = depth == Depth.DEEP || depth == Depth.FORENSIC;
@@ -62,13 +62,13 @@ public record ShardObservation(
           detail);
     }
     if (finding.sizeBytes() != segment.shardBytes()) {
-      return of(location, ShardStatus.CORRUPT, deep, "it has the wrong size");
+      return of(location, ShardStatus.CORRUPT, deep, "size does not match the catalog");
     }
     if (depth == Depth.QUICK) {
       return of(location, ShardStatus.HEALTHY, false, detail);
     }
     if (finding.footerSha256() == null) {
-      return of(location, ShardStatus.UNKNOWN, deep, "its footer was not read");
+      return of(location, ShardStatus.UNKNOWN, deep, "footer was not read");
     }
     return segment.footerSha256().equals(finding.footerSha256())
         ? of(location, ShardStatus.HEALTHY, deep, detail)
@@ -78,20 +78,20 @@ public record ShardObservation(
             deep,
             deep,
             false,
-            "its footer is not the one that was committed");
+            "footer does not match the committed hash");
   }
 
-  /// The same, if it has been out of reach for too long.
+  /// Marks a shard that has been unreachable for so long that it should be rebuilt.
   ShardObservation absent() {
-    return of(location, ShardStatus.ABSENT, false, "it is absent: " + detail);
+    return of(location, ShardStatus.ABSENT, false, "persistently unreachable: " + detail);
   }
 
   boolean isAbsent() {
     return evidence == ShardStatus.ABSENT;
   }
 
-  /// Of two copies of a shard the one that decides what is done: one that is sound, or else one
-  /// that can be mended in its place. A shard is absent only if nothing else is known of it.
+  /// Orders the copies of a shard so that the first represents it: healthy, then repairable in
+  /// place, with ABSENT last.
   static final Comparator<ShardObservation> TELLING_FIRST =
       Comparator.comparing((ShardObservation copy) -> !copy.isHealthy())
           .thenComparing(copy -> !copy.isDamaged() || copy.isAbsent())
@@ -100,7 +100,7 @@ public record ShardObservation(
           .thenComparing(copy -> !copy.deep())
           .thenComparing(copy -> copy.location().attemptId());
 
-  /// Whether it is damaged where it is to leave: there it is mended, if it can go nowhere yet.
+  /// Such a shard is repaired in place if no other origin can take it.
   boolean isStranded(OriginState home) {
     return isDamaged() && home.marker().equals(OURS) && home.flags().contains(OriginState.DRAINING);
   }
@@ -117,7 +117,7 @@ public record ShardObservation(
     return evidence.isDamage();
   }
 
-  /// Whether its blocks may be built from, each after a check of its own.
+  /// Returns whether the copy can be a source. Each block is still verified when it is read.
   boolean hasBlocks() {
     return isHealthy() || (evidence == ShardStatus.CORRUPT && manifestOnly);
   }

@@ -10,7 +10,7 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Reads back what was written, before anything points to it.
+/// Reads rebuilt shards back from their origins before the catalog references them.
 final class ShardReadBackVerifier {
   private static final Logger LOG = LoggerFactory.getLogger(ShardReadBackVerifier.class);
 
@@ -25,15 +25,13 @@ final class ShardReadBackVerifier {
     this.shards = shards;
   }
 
-  /// How long it took, all in all.
   long nanos() {
     return nanos;
   }
 
-  /// Looks at every byte of them.
+  /// Verifies every byte and returns the targets that are intact.
   ///
-  /// @param refused told of each origin that does not give back what was written there
-  /// @return those that are what they should be
+  /// @param onOriginFailed receives the origin id of each target that is not
   Future<List<ShardTarget>> of(List<ShardTarget> written, Consumer<String> refused) {
     long began = env.nanos();
     var good = new ArrayList<ShardTarget>();
@@ -47,7 +45,7 @@ final class ShardReadBackVerifier {
                   good.add(target);
                 } else {
                   LOG.warn(
-                      "task={} origin={} read back {}: {}",
+                      "Read-back verification failed task={} origin={} status={} detail={}",
                       taskId,
                       target.location().originId(),
                       seen.evidence(),

@@ -23,7 +23,8 @@ import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// One pass over a segment: k shards in, all lost ones out, a few stripes in memory at a time.
+/// Streams k source shards through the erasure decoder into all target shards in one pass, holding
+/// only a few stripes in memory.
 final class ShardReconstructor {
   private static final Logger LOG = LoggerFactory.getLogger(ShardReconstructor.class);
 
@@ -38,13 +39,13 @@ final class ShardReconstructor {
   private int stripe;
   private boolean ended;
 
-  /// How a pass ended.
+  /// The result of a pass, by shard index.
   ///
-  /// @param badSources that could not be read, or whose blocks are wrong
-  /// @param mismatched targets that did not come out as the manifest says, though every source
-  ///   block was sound
-  /// @param failedTargets that could not be written where they should go
-  /// @param written targets whose origin has flushed them
+  /// @param badSources sources that were unreadable or had corrupt blocks
+  /// @param mismatched targets that did not match the manifest hash although all source blocks were
+  ///     valid
+  /// @param failedTargets targets that could not be written
+  /// @param written targets that are durable on their origins
   record Outcome(
       Set<Integer> badSources,
       Set<Integer> mismatched,
@@ -58,7 +59,6 @@ final class ShardReconstructor {
     }
   }
 
-  /// @param atOnce how many stripes to work on together now
   ShardReconstructor(
       RuntimeEnvironment env,
       ShardHeader header,
@@ -76,13 +76,13 @@ final class ShardReconstructor {
     this.atOnce = atOnce;
   }
 
-  /// Does it. Never fails: whatever goes wrong is in the outcome.
+  /// Runs the pass. Never fails; errors are reported in the outcome.
   Future<Outcome> run() {
     nextStripes();
     return promise.future();
   }
 
-  /// Breaks off, and blames the sources that are being waited for.
+  /// Aborts the pass and reports sources with a pending read as bad.
   void breakOff() {
     var late = new HashSet<Integer>();
     sources.forEach((index, bytes) -> {
@@ -149,7 +149,7 @@ final class ShardReconstructor {
           give(built.blocks());
         })
         .onFailure(cause -> {
-          LOG.error("stripe={} could not be worked on", first, cause);
+          LOG.error("Failed to reconstruct stripe={}", first, cause);
           giveUp(Set.of());
         });
   }
@@ -170,7 +170,7 @@ final class ShardReconstructor {
     Future.all(room).onComplete(_ -> nextStripes());
   }
 
-  /// The moment of truth: only what hashes to what the manifest says gets its footer.
+  /// Writes the footer only to targets that match their manifest hash.
   private void compare() {
     CrashPoint.HEAL_READ.pass();
     sources.values().forEach(SourceShardReader::cancel);
@@ -183,7 +183,7 @@ final class ShardReconstructor {
         mismatched.add(target.index());
         target.abandon(
             KintsugiException.of(
-                FailureCode.CORRUPT, "the rebuilt shard is not what the manifest says"));
+                FailureCode.CORRUPT, "Rebuilt shard does not match the manifest hash"));
       }
     }
     Future.all(sealed)
@@ -195,7 +195,7 @@ final class ShardReconstructor {
   }
 
   private void giveUp(Set<Integer> badSources) {
-    var reason = KintsugiException.of(FailureCode.CANCELLED, "the rebuild was broken off");
+    var reason = KintsugiException.of(FailureCode.CANCELLED, "Shard reconstruction was aborted");
     var failed = failedTargets();
     sources.values().forEach(SourceShardReader::cancel);
     targets.forEach(target -> target.abandon(reason));

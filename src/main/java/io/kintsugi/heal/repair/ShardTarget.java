@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// One shard being written anew, where nothing points to yet.
+/// Writes one rebuilt shard under a new name that the catalog does not reference yet.
 abstract sealed class ShardTarget permits FileShardTarget, PackShardTarget {
   final ShardHeader header;
   private final ShardDigest digest;
@@ -36,9 +36,7 @@ abstract sealed class ShardTarget permits FileShardTarget, PackShardTarget {
         : new FileShardTarget(bench, location, name, header);
   }
 
-  /// One for each shard that is to be written.
-  ///
-  /// @param places where each goes, by index
+  /// @param destinations origins by shard index
   static List<ShardTarget> open(
       RepairContext bench,
       SegmentShardSet shards,
@@ -59,8 +57,7 @@ abstract sealed class ShardTarget permits FileShardTarget, PackShardTarget {
     return targets;
   }
 
-  /// Gives blocks on in their turn; done when there is room for more, or when the target has
-  /// failed.
+  /// Writes blocks under the rate limit. Completes when the target can accept more or has failed.
   Future<Void> give(List<byte[]> blocks) {
     long bytes = blocks.stream().mapToLong(block -> block.length).sum();
     return turns.take(location.originId(), bytes).compose(_ -> send(blocks));
@@ -68,13 +65,13 @@ abstract sealed class ShardTarget permits FileShardTarget, PackShardTarget {
 
   abstract Future<Void> send(List<byte[]> blocks);
 
-  /// Ends the shard with its footer; done when it is flushed, or has failed.
+  /// Appends the footer. Completes when the shard is durable or the target has failed.
   abstract Future<Void> seal(byte[] footer);
 
-  /// Gives the shard up: nothing points to what was written of it.
+  /// Abandons the write. Garbage collection removes any partial file.
   abstract void abandon(KintsugiException reason);
 
-  /// Where it goes; once it is sealed, where it lies.
+  /// Returns the destination, which includes the pack position once a packed shard is sealed.
   ShardLocation location() {
     return location;
   }
@@ -101,7 +98,7 @@ abstract sealed class ShardTarget permits FileShardTarget, PackShardTarget {
     }
   }
 
-  /// The end of the sum over header and blocks.
+  /// Returns the SHA-256 of the header and blocks.
   String sum() {
     return digest.finish();
   }

@@ -20,8 +20,8 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Bytes of one shard on their way, taken in pieces of known lengths. What nobody waits for stays
-/// on its way: it never holds more than what was asked for, and one window.
+/// Reads a source shard's byte stream in chunks of known length, under the heal rate limit.
+/// Backpressure limits buffering to the requested bytes plus one window.
 final class SourceShardReader {
   private final ByteStreamSource source;
   private final HealRateLimiter turns;
@@ -29,7 +29,7 @@ final class SourceShardReader {
   private final ArrayDeque<Buffer> held = new ArrayDeque<>();
   private int heldBytes;
 
-  /// What may still be taken without another turn, because it was read ahead in the first one.
+  /// Read-ahead bytes that have already been charged to the rate limiter.
   private long aheadBytes;
 
   private List<Integer> wantedLengths = List.of();
@@ -43,8 +43,8 @@ final class SourceShardReader {
     this.originId = originId;
   }
 
-  /// Asks an origin for a range of one shard, in its turn: the origin reads ahead as soon as it is
-  /// asked.
+  /// Requests a byte range. The first window is charged up front because the origin starts reading
+  /// ahead immediately.
   static SourceShardReader open(
       RepairContext bench,
       ShardLocation from,
@@ -65,7 +65,7 @@ final class SourceShardReader {
     return bytes;
   }
 
-  /// The blocks of several shards, by index; none of a segment that has no blocks.
+  /// Opens a reader for the blocks of each shard, by index. Returns none for an empty segment.
   static Map<Integer, SourceShardReader> open(
       RepairContext bench,
       SegmentShardSet shards,
@@ -102,16 +102,15 @@ final class SourceShardReader {
   private void listen() {
     source.exceptionHandler(cause -> fail(KintsugiException.from(cause)));
     source.endHandler(
-        _ -> fail(KintsugiException.of(FailureCode.CORRUPT, "the shard ends too early")));
+        _ -> fail(KintsugiException.of(FailureCode.CORRUPT, "Source shard is truncated")));
     source.handler(this::take);
   }
 
-  /// The next piece, in its turn.
   Future<byte[]> next(int length) {
     return next(List.of(length)).map(pieces -> pieces.getFirst().getBytes());
   }
 
-  /// The next pieces, in their turn; to be given back. They are asked for one after the other.
+  /// Reads the next chunks. Only one read may be pending, and the caller must release the buffers.
   Future<List<Buffer>> next(List<Integer> lengths) {
     int length = sum(lengths);
     long unpaid = Math.max(0, length - aheadBytes);
@@ -134,13 +133,12 @@ final class SourceShardReader {
     return lengths.stream().mapToInt(Integer::intValue).sum();
   }
 
-  /// Whether somebody waits for its bytes.
   boolean isWaitedFor() {
     return wanted != null;
   }
 
   void cancel() {
-    var reason = KintsugiException.of(FailureCode.CANCELLED, "no more bytes are needed");
+    var reason = KintsugiException.of(FailureCode.CANCELLED, "Source shard read was cancelled");
     source.cancel(reason);
     held.forEach(BufferLease::giveBack);
     held.clear();
@@ -182,7 +180,7 @@ final class SourceShardReader {
   private Buffer cut(int length) {
     heldBytes -= length;
     if (!held.isEmpty() && held.getFirst().length() == length) {
-      // What an origin reads into one array is a block, mostly.
+      // Origins usually send one block per buffer, which needs no copy.
       return held.remove();
     }
     var piece = new byte[length];

@@ -13,24 +13,24 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/// The work on stripes: every source block is checked, then all lost ones come out of one pass.
+/// Verifies the source blocks of each stripe and computes the missing blocks with Reed-Solomon
+/// decoding.
 final class StripeReconstructor {
   private static final byte[] NOTHING = {};
 
   private StripeReconstructor() {}
 
-  /// What stripes gave.
+  /// The result of a rebuild.
   ///
-  /// @param bad sources whose block is not what it must be; if there are any, nothing was built
-  /// @param blocks the whole blocks of the targets, by index
+  /// @param corruptSources sources with an invalid block; if there are any, `blocks` is empty
+  /// @param blocks the encoded target blocks, by shard index
   record Built(List<Integer> bad, Map<Integer, List<byte[]>> blocks) {}
 
-  /// Checks and rebuilds stripes that follow each other.
+  /// Verifies and rebuilds consecutive stripes.
   ///
-  /// @param any a header of the segment, of whatever index
-  /// @param first number of the first stripe
-  /// @param sources whole blocks by shard index, as many of each
-  /// @param digests of the targets, which are carried on
+  /// @param segmentHeader the header of any shard of the segment
+  /// @param sources encoded blocks by shard index, the same number for each
+  /// @param digests running digests by target index; updated by this call
   static Built rebuild(
       ShardHeader any,
       int first,
@@ -58,7 +58,7 @@ final class StripeReconstructor {
     return new Built(List.of(), built);
   }
 
-  /// The coder works on arrays. These few stay in the processor's cache, so the memory is read
+  /// The codec needs arrays. The few pooled arrays stay in the CPU cache, so main memory is read
   /// once.
   private static byte[] copy(Buffer block) {
     var array = BlockBufferPool.take(StripeLayout.BLOCK_BYTES);

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Repair of a single segment. Start with [SegmentRepair].
 @NullMarked
 package io.kintsugi.heal.repair;
 

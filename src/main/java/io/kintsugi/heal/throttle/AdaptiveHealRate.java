@@ -2,20 +2,17 @@ package io.kintsugi.heal.throttle;
 
 import io.kintsugi.core.Pure;
 
-/// How fast heals may move bytes to and from each origin. While nobody else wants anything they go
-/// as fast as they can. Under load they start with caution and speed up while those in the
-/// foreground do not notice. As soon as they do, heals slow down and remember at which rate it was:
-/// from then on they are quickly back at three quarters of it, take a minute for the last quarter,
-/// and go on beyond it more slowly still. They never go below a floor: damage that is never mended
-/// is worse than a slow answer.
+/// Computes the per-origin heal rate from client latency, once per second.
 ///
-/// @param bytesPerSecond for each origin
-/// @param ceiling the rate at which heals were last felt; 0 if that is not known
-/// @param yielding whether they were still felt when last looked at
-/// @param usual what the foreground's answers take, in the middle
-/// @param slowest what all but one of a hundred answers take at most
-/// @param silentSeconds since somebody last wanted something
-/// @param learntSeconds how long the usual was looked at
+/// Heals are unlimited while no client is active. Under load the rate starts low and grows while
+/// latency stays near its baseline. When latency rises, the rate is halved and the previous rate
+/// becomes the ceiling. The rate then recovers quickly to 75% of the ceiling, takes a minute for
+/// the rest, and probes above it. It never drops below [#MIN_RATE], so repairs always progress.
+///
+/// @param ceiling the rate at which heals last slowed clients down, or 0 if unknown
+/// @param backingOff whether latency has not recovered since the last reduction
+/// @param idleSeconds time since the last client activity
+/// @param baselineSeconds time spent sampling the latency baselines
 @Pure
 record AdaptiveHealRate(
     long bytesPerSecond,
@@ -30,13 +27,12 @@ record AdaptiveHealRate(
   static final long CAUTIOUS = 8_000_000;
   static final long TOP = 512_000_000;
 
-  /// Below it heals are hardly felt: chance must not hold them there for minutes.
+  /// Prevents latency noise from holding heals at a negligible rate for minutes.
   static final long LEAST_CEILING = 4_000_000;
 
-  /// Those who come back after that may want something else.
+  /// The workload may be different after such a long idle period.
   static final int FORGETTING_SECONDS = 600;
 
-  /// Before anything is known.
   static final AdaptiveHealRate START =
       new AdaptiveHealRate(
           UNBOUNDED, 0, false, LatencyBaseline.UNKNOWN, LatencyBaseline.UNKNOWN, 0, 0);
@@ -44,27 +40,26 @@ record AdaptiveHealRate(
   private static final int SILENCE_SECONDS = 3;
   private static final int LEARNING_SECONDS = 5;
 
-  /// In the middle, answers differ little from second to second.
+  /// The median varies less between samples than the 99th percentile.
   private static final double USUAL_NOISE_MILLIS = 1;
 
   private static final double SLOWEST_NOISE_MILLIS = 2;
 
-  /// While no ceiling is known: a tenth faster each second.
+  /// Growth without a known ceiling: 10% per second.
   private static final int FIRST_PARTS = 10;
 
-  /// Far below the ceiling: a quarter faster.
+  /// Growth far below the ceiling: 25% per second.
   private static final int FASTER_PARTS = 4;
 
-  /// From three quarters of the ceiling to all of it in a minute.
+  /// Growth from 75% to 100% of the ceiling takes one minute.
   private static final int NEAR_PARTS = 240;
 
-  /// Beyond the ceiling, where nobody felt it this time.
+  /// Growth above the ceiling: 1% per second.
   private static final int BEYOND_PARTS = 100;
 
-  /// The foreground in the second that just passed.
+  /// Client load during the last second.
   ///
-  /// @param inFlight operations that have not ended
-  /// @param operations how many ended
+  /// @param operations the number of completed operations
   record Load(int inFlight, long operations, double p50Millis, double p99Millis) {
     static final Load NONE = new Load(0, 0, 0, 0);
   }
@@ -73,14 +68,12 @@ record AdaptiveHealRate(
     return bytesPerSecond != UNBOUNDED;
   }
 
-  /// The pace of the next second.
-  ///
-  /// @param healing whether heals run now
+  /// Returns the state for the next second.
   AdaptiveHealRate next(Load load, boolean healing) {
     if (load.operations() == 0) {
       return unasked(load);
     }
-    // At the floor heals are hardly felt.
+    // At the minimum rate, heals have no measurable effect on latency.
     boolean innocent = !healing || bytesPerSecond <= FLOOR;
     var middle = usual.meet(load.p50Millis(), innocent);
     var last = slowest.meet(load.p99Millis(), innocent);
@@ -98,13 +91,12 @@ record AdaptiveHealRate(
     if (middle.isCalm(USUAL_NOISE_MILLIS) && last.isCalm(SLOWEST_NOISE_MILLIS)) {
       return new AdaptiveHealRate(faster(), ceiling, false, middle, last, 0, learnt);
     }
-    // What begins to be felt ends the search for the ceiling.
+    // Slightly elevated latency ends the initial search for the ceiling.
     long known = ceiling == 0 && bytesPerSecond > CAUTIOUS ? bytesPerSecond : ceiling;
     return new AdaptiveHealRate(bytesPerSecond, known, yielding, middle, last, 0, learnt);
   }
 
-  /// Somebody came while heals had everything to themselves: he does not wait until it is known
-  /// what he bears.
+  /// Limits the rate as soon as a client arrives, without waiting for a latency sample.
   AdaptiveHealRate woken() {
     long rate = learntSeconds < LEARNING_SECONDS ? FLOOR : beginning();
     return isBounded()
@@ -130,8 +122,8 @@ record AdaptiveHealRate(
     return ceiling == 0 ? CAUTIOUS : Math.max(FLOOR, Math.min(CAUTIOUS, ceiling / 2));
   }
 
-  /// The ceiling, now that somebody feels something. What is felt at the floor are not the heals,
-  /// and neither was what drove them there; while they give way, it is the same trouble still.
+  /// A slowdown that persists at the minimum rate was not caused by heals, so the ceiling is
+  /// discarded. Consecutive reductions keep the ceiling of the first.
   private long felt() {
     if (bytesPerSecond <= FLOOR) {
       return 0;

@@ -3,28 +3,25 @@ package io.kintsugi.heal.throttle;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.format.StripeLayout;
 
-/// How much of each shard a heal moves at once. Large portions cost the least effort, so they are
-/// as large as a share of the heap allows, for all heals together; whoever comes when it is used up
-/// gets the least.
+/// Sizes the transfer windows of concurrent heals from a budget of one sixth of the heap. Larger
+/// windows cost less CPU. When the budget is exhausted, a heal gets the minimum window instead of
+/// waiting.
 public final class HealMemoryBudget {
   static final int LEAST_BLOCKS = StreamTransport.SHARD_WINDOW_BYTES / StripeLayout.BLOCK_BYTES;
 
-  /// All of a shard of an object of 8 MiB at 6+2.
+  /// Covers an entire shard of an 8 MiB object with a 6+2 layout.
   static final int MOST_BLOCKS = 6;
 
-  /// One portion is worked on while the next one comes.
+  /// One window is processed while the next is received.
   private static final int AT_ONCE = 2;
 
   private long freeBytes;
 
-  /// @param heapBytes the most that the heap may hold
   public HealMemoryBudget(long heapBytes) {
     freeBytes = heapBytes / 6;
   }
 
-  /// A portion of each of so many shards.
-  ///
-  /// @param blocks of each shard
+  /// Memory for a window of `blocks` blocks on each of `shards` shards.
   public record Portion(int shards, int blocks) {
     public int windowBytes() {
       return blocks * StripeLayout.BLOCK_BYTES;
@@ -35,7 +32,7 @@ public final class HealMemoryBudget {
     }
   }
 
-  /// To be given back when the heal has ended.
+  /// The caller must [#release] the reservation when the transfer ends.
   public Portion take(int shards) {
     long blocks = freeBytes / new Portion(shards, 1).heldBytes();
     var portion = new Portion(shards, Math.clamp(blocks, LEAST_BLOCKS, MOST_BLOCKS));

@@ -10,25 +10,26 @@ import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Keeps heals at the [AdaptiveHealRate] that the foreground leaves them.
+/// Feeds client load reports into [AdaptiveHealRate] and applies the result to the heal rate
+/// limiter.
 public final class HealRateController {
   private static final Logger LOG = LoggerFactory.getLogger(HealRateController.class);
   private static final Duration PERIOD = Duration.ofSeconds(1);
 
-  /// Each reads ahead and flushes on its own; a second one keeps a long heal from holding up a
-  /// pressing one.
+  /// Each worker adds read-ahead and flushes. The second keeps a long heal from blocking an urgent
+  /// one.
   private static final int BESIDE_OTHERS = 2;
 
   private final RuntimeEnvironment env;
   private final BooleanSupplier healing;
   private final PerOriginTokenBucket throttle;
 
-  /// The latest report of each part of the data path, since the last look.
+  /// The latest report from each source in the current period.
   private final Map<String, LoadReported> reports = new HashMap<>();
 
   private AdaptiveHealRate pace = AdaptiveHealRate.START;
 
-  /// @param healing whether heals run now
+  /// @param healing whether any heal is running
   public HealRateController(RuntimeEnvironment env, BooleanSupplier healing) {
     this.env = env;
     this.healing = healing;
@@ -44,7 +45,6 @@ public final class HealRateController {
     return throttle;
   }
 
-  /// How many heals may run at once: while others want something, few.
   public int workers(int mostAtOnce) {
     return pace.isBounded() ? Math.min(mostAtOnce, BESIDE_OTHERS) : mostAtOnce;
   }
@@ -75,11 +75,11 @@ public final class HealRateController {
     pace = next;
     throttle.setRate(pace.bytesPerSecond());
     if (healing.getAsBoolean() && before.isBounded() != pace.isBounded()) {
-      LOG.info("heals give way to others={} p99Millis={}", pace.isBounded(), p99Millis);
+      LOG.info("Heal throttling changed throttled={} p99Millis={}", pace.isBounded(), p99Millis);
     }
     if (pace.yielding() && !before.yielding()) {
       LOG.info(
-          "heals are felt bytesPerSecond={} -> {} p50={} p99={}",
+          "Heal rate reduced because of client latency fromBytesPerSecond={} toBytesPerSecond={} p50={} p99={}",
           before.bytesPerSecond(),
           pace.bytesPerSecond(),
           pace.usual(),

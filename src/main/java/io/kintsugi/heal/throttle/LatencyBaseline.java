@@ -2,12 +2,12 @@ package io.kintsugi.heal.throttle;
 
 import io.kintsugi.core.Pure;
 
-/// How long the foreground waits, and how long where heals cannot be the cause. A single slow
-/// second says nothing: there are such without heals too.
+/// Compares recent client latency with a baseline learned while heals were idle. A slowdown needs
+/// two consecutive slow samples, because single spikes also occur without heals.
 ///
-/// @param usualMillis 0 if it is not known
-/// @param lastMillis of the last second; 0 if it is not known
-/// @param recentMillis of the better one of the last two seconds
+/// @param baselineMillis the baseline, or 0 if unknown
+/// @param lastMillis the latest sample, or 0 if unknown
+/// @param recentMillis the lower of the last two samples
 @Pure
 record LatencyBaseline(double usualMillis, double lastMillis, double recentMillis) {
   static final LatencyBaseline UNKNOWN = new LatencyBaseline(0, 0, 0);
@@ -16,13 +16,11 @@ record LatencyBaseline(double usualMillis, double lastMillis, double recentMilli
   private static final double CALM = 1.15;
   private static final double USUAL_WEIGHT = 0.1;
 
-  /// What is faster than usual is so in spite of heals; but seconds differ, and to learn from the
-  /// fast ones alone makes the others look slow.
+  /// Weight of below-baseline samples taken during heals. It is small because learning only from
+  /// fast samples biases the baseline downward.
   private static final double FAST_WEIGHT = 0.02;
 
-  /// After one more second.
-  ///
-  /// @param innocent whether heals cannot be the cause of it
+  /// @param healIdle whether heals cannot have affected the sample
   LatencyBaseline meet(double millis, boolean innocent) {
     double before = lastMillis == 0 ? usualMillis : lastMillis;
     double recent = before == 0 ? millis : Math.min(before, millis);
@@ -33,12 +31,11 @@ record LatencyBaseline(double usualMillis, double lastMillis, double recentMilli
     return new LatencyBaseline(usual, millis, recent);
   }
 
-  /// What was of late is no longer.
   LatencyBaseline later() {
     return new LatencyBaseline(usualMillis, 0, 0);
   }
 
-  /// @param noiseMillis differences below it say nothing, however short the answers are
+  /// @param noiseMillis absolute tolerance added to the relative threshold
   boolean isSlow(double noiseMillis) {
     return recentMillis > SLOW * usualMillis + noiseMillis;
   }
@@ -47,7 +44,7 @@ record LatencyBaseline(double usualMillis, double lastMillis, double recentMilli
     return recentMillis < CALM * usualMillis + noiseMillis;
   }
 
-  /// In the middle of ratios: one second that is five times as slow must not count like five.
+  /// A geometric average limits the influence of outliers.
   private static double mix(double before, double now, double weight) {
     return before == 0 || now == 0 ? now : before * Math.pow(now / before, weight);
   }

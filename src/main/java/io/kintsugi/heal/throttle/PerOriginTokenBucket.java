@@ -9,23 +9,22 @@ import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// One token bucket for each origin, all filled at the same rate. Whoever comes first goes first;
-/// nobody waits whose bytes are more than a bucket holds, but those behind pay for it.
+/// A first-come, first-served token bucket for each origin, all refilled at the same rate.
 ///
-/// As many wait as heals run, times the shards of each.
+/// A request larger than the balance is granted and puts the bucket into debt, which delays later
+/// requests. The number of waiters is bounded by the running heals times their shards.
 final class PerOriginTokenBucket implements HealRateLimiter {
-  /// What one access costs at least, whatever it moves.
+  /// Accounts for the fixed cost of an I/O operation.
   static final long ACCESS_BYTES = 65_536;
 
   private static final double NANOS_PER_SECOND = 1e9;
 
-  /// What a bucket holds, in seconds of its rate and at most: all origins' bursts may come at once,
-  /// and a client waits behind them.
+  /// Bursts are small because all origins may burst at once and delay client requests.
   private static final double BURST_SECONDS = 0.05;
 
   private static final double BURST_BYTES_MAX = 512 << 10;
 
-  /// No single piece keeps the others waiting longer.
+  /// Limits how long one large request can delay the others.
   private static final double DEBT_SECONDS = 5;
 
   private final RuntimeEnvironment env;
@@ -45,7 +44,7 @@ final class PerOriginTokenBucket implements HealRateLimiter {
     this.env = env;
   }
 
-  /// From now on at this rate; those who wait are reckoned anew.
+  /// Changes the rate and reschedules the waiters.
   void setRate(long perSecond) {
     if (perSecond != bytesPerSecond) {
       buckets.values().forEach(this::fill);

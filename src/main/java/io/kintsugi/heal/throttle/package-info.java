@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Limits the bandwidth and memory of heals to protect client latency.
 @NullMarked
 package io.kintsugi.heal.throttle;
 

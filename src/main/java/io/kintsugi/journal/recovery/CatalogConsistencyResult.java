@@ -10,10 +10,10 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Whether the catalog may be used, as far as the origins tell.
+/// The result of comparing the catalog with the journals on the origins.
 ///
-/// @param code see [io.kintsugi.contract.catalog.CatalogJournalContract.GuardState]
-/// @param clusterId the cluster that the origins belong to, where it is not the catalog's
+/// @param code the fence state to set; `free` if the catalog may be used
+/// @param clusterId the origins' cluster id if an empty catalog must adopt it, otherwise null
 @Pure
 public record CatalogConsistencyResult(
     String code, @Nullable String reason, @Nullable String clusterId) {
@@ -23,16 +23,15 @@ public record CatalogConsistencyResult(
     return code.equals("free");
   }
 
-  /// The same, where it came to be while this node was at work.
   public CatalogConsistencyResult besideAnother() {
     return new CatalogConsistencyResult(
         code,
-        "ANOTHER NODE WRITES TO THE ORIGINS OF THIS ONE, stop one of the two first; " + reason,
+        "ANOTHER NODE IS WRITING TO THESE ORIGINS, stop one of the two nodes first; " + reason,
         clusterId);
   }
 
-  /// Origins by whether the last change that they and the catalog know reads the same in both;
-  /// those where there is none to compare are in neither.
+  /// Origins grouped by whether their last change in common with the catalog is identical. Origins
+  /// without a common change are omitted.
   public record Words(List<String> same, List<String> other) {
     public Words {
       same = List.copyOf(same);
@@ -44,7 +43,7 @@ public record CatalogConsistencyResult(
       JournalState catalog, JournalInventory found, Words words) {
     if (catalog.rebuilding()) {
       return new CatalogConsistencyResult(
-          "rebuilding", "a rebuild of it began and did not end", null);
+          "rebuilding", "a rebuild was interrupted", null);
     }
     var sealed = found.bearers().stream().filter(b -> b.clusterId() != null).toList();
     var ours = found.of(catalog.clusterId());
@@ -61,7 +60,7 @@ public record CatalogConsistencyResult(
           "the origins (%s) belong to cluster %s".formatted(names(sealed), mostCommon(sealed)),
           null);
     }
-    // First: what an origin with another story knows besides must not be replayed onto this one.
+    // Check for a fork first: changes of a different history must never be replayed.
     if (!words.other().isEmpty()) {
       return new CatalogConsistencyResult("forked", forked(words), null);
     }
@@ -70,7 +69,7 @@ public record CatalogConsistencyResult(
       var ahead = ours.stream().filter(b -> b.lastSeq() > catalog.seq()).toList();
       return new CatalogConsistencyResult(
           "behind",
-          "it ends at change %d, but the origins know %d (%s): an older state was restored"
+          "it ends at change %d, but the journal reaches %d (%s): an older state was restored"
               .formatted(catalog.seq(), last, names(ahead)),
           null);
     }
@@ -79,9 +78,8 @@ public record CatalogConsistencyResult(
 
   private static String forked(Words words) {
     return words.same().isEmpty()
-        ? "its changes are not those that the origins know: an older state was restored and"
-            + " written on"
-        : "its changes are those that %s know, but not those of %s: away when the catalog was rebuilt?"
+        ? "its changes differ from the journal: an older state was restored and then modified"
+        : "its changes match the journals of %s, but not those of %s, which may have been down during a rebuild"
             .formatted(String.join(", ", words.same()), String.join(", ", words.other()));
   }
 

@@ -7,7 +7,7 @@ import io.kintsugi.journal.recovery.JournalInventory.Snapshot;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What a rebuild reads, in order: perhaps a snapshot, then records of changes.
+/// The input of a catalog rebuild: an optional snapshot, followed by the change records to replay.
 @Pure
 record CatalogRebuildPlan(
     @Nullable Snapshot snapshot, List<Piece> path, List<Span> gaps, long lastSeq) {
@@ -16,8 +16,8 @@ record CatalogRebuildPlan(
     gaps = List.copyOf(gaps);
   }
 
-  /// From a catalog that ends with change `base`. Changes that follow it without a gap are replayed
-  /// onto it; else, and for an empty one, the newest whole snapshot is the ground.
+  /// Replays onto a non-empty catalog if the changes after `baseSeq` have no gap. Otherwise starts
+  /// from the newest complete snapshot, if that is ahead of the catalog.
   static CatalogRebuildPlan choose(long base, JournalInventory found, String clusterId) {
     var pieces = found.pieces(clusterId);
     var forward = behind(null, base, pieces);
@@ -45,7 +45,7 @@ record CatalogRebuildPlan(
     return snapshot == null ? List.of() : snapshot.pieces();
   }
 
-  /// 0 if there is none.
+  /// Returns 0 if the plan has no snapshot.
   long snapshotSeq() {
     return snapshot == null ? 0 : snapshot.seq();
   }

@@ -30,14 +30,13 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// One rebuild of the catalog from the origins: a snapshot if one helps, the changes behind it, and
-/// what lies whole on the origins without any change that tells of it.
+/// Rebuilds the catalog from the origins: loads a snapshot if needed, replays the later changes,
+/// and adopts complete object versions that never reached the journal.
 ///
-/// Interrupted, it is begun again: the catalog knows how far it came.
+/// The catalog stores the progress, so an interrupted rebuild can be run again.
 public final class CatalogRebuilder {
   private static final Logger LOG = LoggerFactory.getLogger(CatalogRebuilder.class);
 
-  /// So much of a record is sent to the catalog at once.
   private static final int BATCH = 500;
 
   private final RuntimeEnvironment env;
@@ -69,9 +68,9 @@ public final class CatalogRebuilder {
     return ended != null;
   }
 
-  /// Done, and called so, once the catalog is in use again.
+  /// Completes when the catalog is back in service.
   ///
-  /// @param takeIntoUse what is to be done with what came back; not for a rehearsal
+  /// @param activateCatalog puts the rebuilt catalog into service; not called in a dry run
   public Future<Void> run(Supplier<Future<?>> takeIntoUse) {
     return new JournalInventoryLoader(env, keys, true)
         .run()
@@ -88,10 +87,10 @@ public final class CatalogRebuilder {
           ended = env.clock().instant();
           if (done.succeeded()) {
             phase = "done";
-            LOG.info("rebuild done seq={} counts={} uncertain={}", seq, counts, uncertain.size());
+            LOG.info("Catalog rebuild completed seq={} counts={} adopted={}", seq, counts, uncertain.size());
           } else {
             error = KintsugiException.from(done.cause()).text();
-            LOG.warn("rebuild phase={} failed: {}", phase, error);
+            LOG.warn("Catalog rebuild stopped phase={} error={}", phase, error);
             phase = "failed";
           }
         });
@@ -101,23 +100,20 @@ public final class CatalogRebuilder {
     var seen = Objects.requireNonNull(found);
     fromSeq = catalog.seq();
     seq = request.fromEmpty() ? 0 : catalog.seq();
-    // A lost catalog has taken the cluster's id by now, or has one of its own in a rehearsal.
+    // An empty catalog has adopted the origins' cluster id by now, except possibly in a dry run.
     var cluster = clusterId(catalog, seen);
     var chosen = CatalogRebuildPlan.choose(seq, seen, cluster);
     way = chosen;
     if (chosen.isNothing() && seq == 0) {
       return Future.failedFuture(
           KintsugiException.of(
-              FailureCode.NOT_FOUND, "no origin holds a journal", "what", "journal"));
+              FailureCode.NOT_FOUND, "Cannot rebuild: no origin holds a journal. Check the origins and the cluster key.", "what", "journal"));
     }
     if (!chosen.gaps().isEmpty() && !request.acceptGap() && !request.dryRun()) {
       return Future.failedFuture(
           KintsugiException.of(
               FailureCode.CONFLICT,
-              "changes "
-                  + chosen.gaps()
-                  + " lie on no origin that answers; bring the missing origins back, or give"
-                  + " --accept-gap",
+              "Cannot rebuild: changes " + chosen.gaps() + " are not on any reachable origin. Restore the missing origins or use --accept-gap.",
               "what",
               "gap"));
     }
@@ -134,7 +130,7 @@ public final class CatalogRebuilder {
         : catalog.clusterId();
   }
 
-  /// Reads everything and changes nothing.
+  /// Reads and counts every record without changing the catalog.
   private Future<Void> rehearse(CatalogRebuildPlan chosen) {
     return SequentialFutures.each(
             chosen.snapshotPieces(), piece -> reading.rows(piece).onSuccess(ledger::rows))
@@ -221,7 +217,7 @@ public final class CatalogRebuilder {
         });
   }
 
-  /// Now that the catalog has their rows, origins are ours again and can be read.
+  /// The restored origin rows make the markers verifiable again, which is required to read shards.
   private Future<?> checkOrigins() {
     var seen = Objects.requireNonNull(found);
     return SequentialFutures.each(

@@ -16,10 +16,11 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 
-/// Which changes lie on how many origins.
+/// Computes which changes and snapshots are sufficiently replicated, which files are obsolete, and
+/// which records a replay must read.
 @Pure
 public final class JournalCoverage {
-  /// Changes that follow one another.
+  /// An inclusive range of sequence numbers.
   record Span(long first, long last) {
     @Override
     public String toString() {
@@ -29,7 +30,8 @@ public final class JournalCoverage {
 
   private JournalCoverage() {}
 
-  /// The last change up to which each one behind `floor` lies on at least `copies` domains.
+  /// Returns the highest sequence number such that every change from `floor + 1` up to it is stored
+  /// in at least `copies` failure domains.
   public static long reached(long floor, List<Bearer> bearers, int copies) {
     var spans = new HashMap<Bearer, List<Span>>();
     var borders = new TreeSet<Long>();
@@ -43,7 +45,7 @@ public final class JournalCoverage {
     }
     long reached = floor;
     while (copiesOf(reached + 1, spans) >= copies) {
-      // Between two borders nothing changes.
+      // The copy count is constant between two boundaries.
       var next = borders.higher(reached + 1);
       if (next == null) {
         return reached;
@@ -53,7 +55,7 @@ public final class JournalCoverage {
     return reached;
   }
 
-  /// The newest seq whose snapshot lies whole on at least `copies` domains; 0 if there is none.
+  /// Returns the newest snapshot that is complete in at least `copies` failure domains, or 0.
   public static long snapshot(List<Bearer> bearers, int copies) {
     var domains = new TreeMap<Long, Set<String>>();
     bearers.forEach(bearer ->
@@ -70,11 +72,10 @@ public final class JournalCoverage {
         .orElse(0L);
   }
 
-  /// Names of files that tell nothing that a snapshot of `kept` does not, and of snapshots that
-  /// were never finished. A file of changes in which nothing was believed stays, for a person to
-  /// look at.
+  /// Returns the files superseded by the snapshot at `retainedSeq`, and unfinished snapshots. A
+  /// change file without any valid record is kept for inspection.
   ///
-  /// @param bearers all that were looked at: what is whole on one of them was finished
+  /// @param journals all journals; a snapshot is finished if it is complete in any of them
   public static List<String> dispensable(Bearer bearer, long kept, List<Bearer> bearers) {
     var finished =
         bearers.stream()
@@ -102,7 +103,6 @@ public final class JournalCoverage {
     return domains.size();
   }
 
-  /// The same changes in as few spans as there are.
   private static List<Span> merged(List<Piece> pieces) {
     var spans = new ArrayList<Span>();
     for (var piece : pieces.stream().sorted(Comparator.comparingLong(Piece::firstSeq)).toList()) {
@@ -116,8 +116,7 @@ public final class JournalCoverage {
     return spans;
   }
 
-  /// Pieces from change `from` on, each beginning at or before where the one before it ended, the
-  /// longest first where several do.
+  /// Greedily selects records that cover the changes starting at `from`, skipping over gaps.
   static List<Piece> path(long from, List<Piece> pieces) {
     var sorted =
         pieces.stream()
@@ -146,7 +145,7 @@ public final class JournalCoverage {
     return path;
   }
 
-  /// What lies between the pieces of a path that begins with change `from`.
+  /// Returns the ranges starting at `from` that the path does not cover.
   static List<Span> gaps(long from, List<Piece> path) {
     var gaps = new ArrayList<Span>();
     long next = from;

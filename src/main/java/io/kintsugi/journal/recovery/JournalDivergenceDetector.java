@@ -22,8 +22,10 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Whether journals and catalog tell one story. What one life of a process wrote down does: where
-/// two know the same change, they know the same up to there.
+/// Detects forks between the catalog and the journals, and among the journals.
+///
+/// Each process instance writes a linear history. Two histories that agree on a change also agree
+/// on all earlier ones, so comparing their last common change is sufficient.
 public final class JournalDivergenceDetector {
   private static final Logger LOG = LoggerFactory.getLogger(JournalDivergenceDetector.class);
 
@@ -35,9 +37,9 @@ public final class JournalDivergenceDetector {
     reading = new JournalRecordReader(env, keys);
   }
 
-  /// What one life wrote.
+  /// The records written by one process instance.
   private record Life(String name, List<Piece> pieces) {
-    /// Those that ended first come first.
+    /// Sorted by last sequence number.
     static List<Life> of(List<Piece> pieces) {
       var lives = new TreeMap<String, List<Piece>>();
       for (var piece : pieces) {
@@ -65,9 +67,8 @@ public final class JournalDivergenceDetector {
     }
   }
 
-  /// Whether the last change that the catalog and an origin both know reads the same in both, by
-  /// origin: each is asked, for one that was away may tell another story than those that were not,
-  /// also if it was written on since.
+  /// Compares every history on every origin with the catalog. An origin that was down may hold an
+  /// old fork even if it has received current changes since.
   public Future<Words> words(JournalState catalog, JournalInventory found) {
     var same = new ArrayList<String>();
     var other = new ArrayList<String>();
@@ -81,7 +82,7 @@ public final class JournalDivergenceDetector {
     return Future.all(asked).map(_ -> new Words(same, other));
   }
 
-  /// Empty where there is nothing to compare.
+  /// Returns empty if there is no common change.
   private Future<Optional<Boolean>> isSameStory(JournalState catalog, Bearer bearer) {
     var told = new ArrayList<Boolean>();
     return SequentialFutures.each(
@@ -101,7 +102,7 @@ public final class JournalDivergenceDetector {
     var there =
         change(piece.get(), seq)
             .otherwise(cause -> {
-              LOG.warn("journal not compared: {}", KintsugiException.from(cause).text());
+              LOG.warn("Failed to read journal record for comparison error={}", KintsugiException.from(cause).text());
               return Optional.empty();
             });
     return Future.all(here, there)
@@ -114,8 +115,8 @@ public final class JournalDivergenceDetector {
         .map(list -> list.stream().filter(change -> change.seq() == seq).findFirst());
   }
 
-  /// Fails if two lives tell different stories: which one holds only a person can say. Each is held
-  /// to the next that knows its last change, so whoever knows more was held to all before it.
+  /// Fails with CONFLICT if two histories diverge, since only an operator can choose between them.
+  /// Each is compared with the next one that contains its last change; agreement is transitive.
   Future<Void> requireOne(List<Piece> pieces) {
     var lives = Life.of(pieces);
     return SequentialFutures.each(
@@ -141,17 +142,7 @@ public final class JournalDivergenceDetector {
           }
           throw KintsugiException.of(
               FailureCode.CONFLICT,
-              "the journals tell two stories: change "
-                  + seq
-                  + " is another one in "
-                  + one
-                  + ", made "
-                  + made(first.result())
-                  + ", than in "
-                  + other
-                  + ", made "
-                  + made(second.result())
-                  + "; move away the files of the one that is to be forgotten, and begin again",
+              "Cannot rebuild: the journals have diverged. Change " + seq + " differs between " + one + ", created " + made(first.result()) + ", and " + other + ", created " + made(second.result()) + ". Move the files of the unwanted history away and retry.",
               "what",
               "stories");
         });

@@ -17,8 +17,8 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Reads one journal file from end to end and believes of it what bears our seal. Behind what does
-/// not it goes on where the next record seems to begin.
+/// Scans one journal file and indexes the records with a valid MAC. After an invalid record, it
+/// resynchronizes at the next record header.
 final class JournalFileScanner {
   private static final int CHUNK_BYTES = 4 * 1024 * 1024;
 
@@ -48,14 +48,14 @@ final class JournalFileScanner {
     this.name = name;
   }
 
-  /// What a chunk showed: how far it was understood, and how much more the next record needs.
+  /// The bytes consumed from a chunk and the size needed to hold the next record.
   private record Step(long consumed, int wantedBytes) {}
 
   Future<JournalFileScanner> run() {
     return next(CHUNK_BYTES);
   }
 
-  /// Believes of a snapshot that it is whole because it ends as one does.
+  /// Checks only the trailer of a snapshot to decide whether it is complete.
   Future<JournalFileScanner> atItsEnd() {
     int length = SnapshotTrailer.sizeBytes(clusterId, keys.current());
     if (file.sizeBytes() < length) {
@@ -91,7 +91,7 @@ final class JournalFileScanner {
           var view = response.bytes().view();
           var bytes = new byte[view.remaining()];
           view.get(bytes);
-          // Fewer than were asked for: it is shorter by now than it was when it was listed.
+          // A short read means that the file shrank after it was listed.
           boolean toEnd = bytes.length < length || offset + bytes.length >= file.sizeBytes();
           return env.compute(() -> understand(bytes, toEnd)).compose(step -> go(step, toEnd));
         });
@@ -99,7 +99,7 @@ final class JournalFileScanner {
 
   private Future<JournalFileScanner> go(Step step, boolean toEnd) {
     offset += step.consumed();
-    // Cut short at the end of the file: its writer died, or has not come further yet.
+    // A partial record at the end is normal: its writer crashed or is still writing.
     return toEnd ? Future.succeededFuture(this) : next(Math.max(CHUNK_BYTES, step.wantedBytes()));
   }
 
@@ -124,10 +124,10 @@ final class JournalFileScanner {
           if (!toEnd || next == bytes.length) {
             return new Step(at, bytes.length - at + missing);
           }
-          refuse(at, "it does not end where it says");
+          refuse(at, "record length is invalid");
           at = next;
         }
-        // Its writer died; who goes on after that begins another file.
+        // The writer crashed here; its successor uses a new file.
         case Decoded.Unfinished() -> at = JournalRecord.find(bytes, at + 1);
         case Decoded.Bad(var reason) -> {
           refuse(at, reason);
@@ -142,30 +142,30 @@ final class JournalFileScanner {
     return new Step(at, 0);
   }
 
-  /// The first reason is told; what follows may come of it.
+  /// Keeps only the first reason, since later errors may be caused by it.
   private void refuse(int at, String why) {
     if (refused == null) {
       refused = originId + " " + file.name() + " at " + (offset + at) + ": " + why;
     }
   }
 
-  /// Sealed, but not what belongs here: a record that was carried elsewhere proves nothing.
+  /// Returns why an authentic record does not belong at this position, or null.
   private @Nullable String objection(JournalRecord record) {
     if (record.life() != name.life()) {
-      return "it was written into another file";
+      return "record was written by another process instance";
     }
     boolean inSnapshot = record.kind() != JournalRecord.Kind.CHANGES;
     boolean otherState =
         inSnapshot && !pieces.isEmpty() && pieces.getFirst().firstSeq() != record.firstSeq();
     if (inSnapshot != name.snapshot() || otherState) {
-      return "it is none of this file's";
+      return "record belongs to another file";
     }
     if (ended || (inSnapshot && record.lastSeq() != pieces.size())) {
-      return "a piece of the snapshot is missing before it";
+      return "snapshot record is out of sequence";
     }
     try {
       var cluster = JournalBodyCodec.cluster(record.body());
-      return cluster.equals(clusterId) ? null : "it is of another cluster, " + cluster;
+      return cluster.equals(clusterId) ? null : "record belongs to another cluster, " + cluster;
     } catch (IllegalArgumentException e) {
       return String.valueOf(e.getMessage());
     }
@@ -184,7 +184,7 @@ final class JournalFileScanner {
     return name.snapshot() ? List.of() : pieces;
   }
 
-  /// Null if the file is no snapshot, or not a whole one.
+  /// Returns null unless the file is a complete snapshot.
   @Nullable Snapshot snapshot() {
     return name.snapshot() && ended
         ? new Snapshot(originId, file.name(), pieces.getFirst().firstSeq(), pieces)

@@ -7,19 +7,19 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// What a look at all origins brought.
+/// An index of the journal records and snapshots found on all origins.
 ///
-/// @param refused files and records that were not believed, and why
+/// @param rejections invalid files and records, with reasons
 public record JournalInventory(List<Bearer> bearers, List<String> refused) {
   public JournalInventory {
     bearers = List.copyOf(bearers);
     refused = List.copyOf(refused);
   }
 
-  /// One origin.
+  /// The journal on one origin.
   ///
-  /// @param clusterId of its marker, if our key verifies it
-  /// @param failed why it could not be looked at; null if it was
+  /// @param clusterId the cluster id in the origin's marker, or null if it could not be verified
+  /// @param error why the journal could not be read, or null
   public record Bearer(
       OriginState origin,
       @Nullable String clusterId,
@@ -38,7 +38,6 @@ public record JournalInventory(List<Bearer> bearers, List<String> refused) {
       return new Bearer(origin, null, null, List.of(), List.of(), List.of(), why);
     }
 
-    /// The same without what one life of a process wrote.
     Bearer without(long life) {
       return new Bearer(
           origin,
@@ -66,18 +65,18 @@ public record JournalInventory(List<Bearer> bearers, List<String> refused) {
     }
   }
 
-  /// A record of changes that verified.
+  /// The position and sequence range of a verified record.
   record Piece(String originId, String file, long offset, int bytes, long firstSeq, long lastSeq) {}
 
-  /// A snapshot that is whole: its file's records all verified, and the last one ends it.
+  /// A complete snapshot.
   record Snapshot(String originId, String file, long seq, List<Piece> pieces) {
     Snapshot {
       pieces = List.copyOf(pieces);
     }
   }
 
-  /// Those who showed nothing of this cluster, if all who know its latest changes may be among
-  /// them: these lie in `copies` domains. Else nobody.
+  /// Returns the origins that showed no journal of this cluster if they could hold all `copies` of
+  /// the latest changes, otherwise an empty set.
   public Set<String> unheard(String clusterId, int copies) {
     var silent = bearers.stream().filter(b -> !clusterId.equals(b.clusterId())).toList();
     long domains = silent.stream().map(bearer -> bearer.origin().domain()).distinct().count();
@@ -86,14 +85,12 @@ public record JournalInventory(List<Bearer> bearers, List<String> refused) {
         : silent.stream().map(b -> b.origin().id()).collect(Collectors.toUnmodifiableSet());
   }
 
-  /// What some of the origins tell.
   public JournalInventory of(Set<String> originIds) {
     return new JournalInventory(
         bearers.stream().filter(bearer -> originIds.contains(bearer.origin().id())).toList(),
         refused);
   }
 
-  /// The origins that answered.
   public List<String> heard() {
     return bearers.stream()
         .filter(bearer -> bearer.failed() == null)
@@ -101,13 +98,11 @@ public record JournalInventory(List<Bearer> bearers, List<String> refused) {
         .toList();
   }
 
-  /// What was not written by one life of a process.
   public JournalInventory without(long life) {
     return new JournalInventory(
         bearers.stream().map(bearer -> bearer.without(life)).toList(), refused);
   }
 
-  /// The bearers that hold something of this cluster.
   public List<Bearer> of(String clusterId) {
     return bearers.stream().filter(b -> clusterId.equals(b.clusterId())).toList();
   }
@@ -116,7 +111,7 @@ public record JournalInventory(List<Bearer> bearers, List<String> refused) {
     return of(clusterId).stream().flatMap(b -> b.pieces().stream()).toList();
   }
 
-  /// The newest last.
+  /// Sorted from oldest to newest.
   List<Snapshot> snapshots(String clusterId) {
     return of(clusterId).stream()
         .flatMap(b -> b.snapshots().stream())

@@ -20,9 +20,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 
-/// Looks at the journals of all origins at once, each by itself: one that does not answer keeps
-/// nobody from seeing the others. Of changes every byte is verified; of snapshots only a deep look
-/// does that, else their ends tell.
+/// Builds a [JournalInventory] by reading all origins in parallel; a failing origin does not affect
+/// the others. Change files are always verified fully, snapshots optionally by their trailer only.
 public final class JournalInventoryLoader {
   private final RuntimeEnvironment env;
   private final KeyRing keys;
@@ -52,7 +51,7 @@ public final class JournalInventoryLoader {
         .otherwise(cause -> {
           var why = KintsugiException.from(cause).text();
           if (!origin.marker().equals("new")) {
-            refused.add(origin.id() + ": its journal cannot be read: " + why);
+            refused.add(origin.id() + ": journal cannot be read: " + why);
           }
           return Bearer.silent(origin, why);
         });
@@ -65,7 +64,7 @@ public final class JournalInventoryLoader {
           new Bearer(origin, null, null, List.of(), List.of(), List.of(), null));
     }
     if (!origin.id().equals(files.markerOriginId())) {
-      refused.add(origin.id() + ": its marker is that of " + files.markerOriginId());
+      refused.add(origin.id() + ": marker belongs to origin " + files.markerOriginId());
     }
     var looks = new ArrayList<JournalFileScanner>();
     Future<?> done = Future.succeededFuture();
@@ -79,7 +78,7 @@ public final class JournalInventoryLoader {
     return done.map(_ -> bearer(origin, files, looks));
   }
 
-  /// A file that was given up since it was listed.
+  /// The file was pruned after it was listed.
   private static Future<JournalFileScanner> passOver(Throwable cause) {
     return KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
         ? Future.succeededFuture()

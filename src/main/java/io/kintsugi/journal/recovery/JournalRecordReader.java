@@ -14,7 +14,7 @@ import io.kintsugi.journal.recovery.JournalInventory.Piece;
 import io.vertx.core.Future;
 import java.util.List;
 
-/// Reads one record again, and holds it to its seal again.
+/// Reads an inventoried journal record from its origin, verifies its MAC again and decodes it.
 final class JournalRecordReader {
   private final RuntimeEnvironment env;
   private final KeyRing keys;
@@ -52,6 +52,6 @@ final class JournalRecordReader {
     }
     throw KintsugiException.of(
         FailureCode.CORRUPT,
-        piece.originId() + " " + piece.file() + " at " + piece.offset() + " cannot be read again");
+        "Journal record is no longer valid: " + piece.originId() + " " + piece.file() + " at offset " + piece.offset());
   }
 }

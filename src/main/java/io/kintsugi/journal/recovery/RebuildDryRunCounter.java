@@ -10,9 +10,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 
-/// Counts what a rebuild would restore, without a catalog. Objects are remembered by a hash of
-/// their name, and one of many versions that is deleted counts as the object: nothing but a person
-/// reads these counts.
+/// Estimates what a rebuild would restore, for display only. Objects are tracked by a hash of their
+/// key, and deleting any version counts as deleting the object.
 final class RebuildDryRunCounter {
   private final Set<String> buckets = new HashSet<>();
   private final Map<Long, String> bucketNames = new HashMap<>();

@@ -19,9 +19,8 @@ import io.vertx.core.buffer.Buffer;
 import java.util.Arrays;
 import java.util.Optional;
 
-/// Reads what a shard says of itself, once every one of its blocks was found sound.
+/// Verifies every block of an unjournaled shard and then reads the manifest from its footer.
 final class RecoveryFooterReader {
-  /// A sound shard.
   record Sound(Copy copy, SegmentManifest manifest, int footerBytes, String footerSha256) {}
 
   private final RuntimeEnvironment env;
@@ -32,7 +31,7 @@ final class RecoveryFooterReader {
     this.keys = keys;
   }
 
-  /// Empty if it is unfinished, damaged, not ours, or cannot be read now.
+  /// Returns empty if the shard is incomplete, damaged, unreadable or from another cluster.
   Future<Optional<Sound>> read(Copy copy) {
     return env.bus()
         .request(

@@ -22,14 +22,14 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/// Every shard's name in one leaf of one origin, without reading a byte of them.
+/// Lists the shard files in one partition of an origin without reading their contents.
 final class ShardNameLister {
   private static final String END_MARK = "\"end\":true";
 
-  /// A shard on an origin.
+  /// A shard found on an origin.
   ///
-  /// @param sizeBytes of a file of its own, also where it lies in a pack
-  /// @param packed null: a file of its own
+  /// @param sizeBytes its size as a standalone file, even if it is packed
+  /// @param packed its position in a pack, or null for a standalone file
   record Copy(
       String originId,
       String incarnation,

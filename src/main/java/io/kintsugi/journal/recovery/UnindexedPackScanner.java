@@ -17,7 +17,7 @@ import io.kintsugi.journal.recovery.ShardNameLister.Copy;
 import io.vertx.core.Future;
 import java.util.List;
 
-/// The shards in those packs of one origin that rows do not fill, by their headers.
+/// Lists, from their headers, the shards in packs that contain bytes unknown to the catalog.
 final class UnindexedPackScanner {
   private static final int ASK_MAX = 1_000;
 
@@ -31,7 +31,7 @@ final class UnindexedPackScanner {
     this.incarnation = incarnation;
   }
 
-  /// Hands over what it finds, a page at a time.
+  /// Passes the shards to the action one page at a time.
   Future<Void> run(SequentialFutures.Deed<List<Copy>> deed) {
     return env.bus()
         .request(OriginContract.LIST_PACKS.at(originId), new ListPacks(incarnation))
@@ -74,7 +74,7 @@ final class UnindexedPackScanner {
         new ShardName(
             writeId,
             shard.shardIndex(),
-            // A record does not tell which attempt wrote it.
+            // Pack records do not store their attempt id.
             UnjournaledVersionValidator.attempt(writeId, shard.shardIndex())),
         PackRecord.fileBytes(shard.sizeBytes()),
         new PackLocation(pack, shard.offset(), shard.sizeBytes()));

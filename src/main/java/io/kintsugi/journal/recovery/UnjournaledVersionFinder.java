@@ -25,8 +25,8 @@ import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Finds versions that lie whole on the origins and that no change tells of: what was written in
-/// the second before the catalog was lost. Whether they were ever answered for is not known.
+/// Finds and adopts complete object versions that have no journal entry because they were written
+/// just before the catalog was lost. Their writes may or may not have been acknowledged.
 final class UnjournaledVersionFinder {
   private static final Logger LOG = LoggerFactory.getLogger(UnjournaledVersionFinder.class);
   private static final int ASK_MAX = 5_000;
@@ -55,7 +55,7 @@ final class UnjournaledVersionFinder {
         })
         .onSuccess(_ -> {
           if (unfinished > 0) {
-            refused.add(unfinished + " writes that were never finished");
+            refused.add(unfinished + " incomplete writes");
           }
         });
   }
@@ -65,7 +65,7 @@ final class UnjournaledVersionFinder {
   }
 
   private Future<?> walk(OriginState origin) {
-    var incarnation = Objects.requireNonNull(origin.incarnation(), "ours has an incarnation");
+    var incarnation = Objects.requireNonNull(origin.incarnation(), "incarnation");
     return env.bus()
         .request(OriginContract.LIST_LEAVES.at(origin.id()), new ListLeaves(incarnation))
         .compose(leaves ->
@@ -75,7 +75,7 @@ final class UnjournaledVersionFinder {
                     ShardNameLister.of(env, origin.id(), incarnation, leaf).compose(this::sift)))
         .compose(_ -> new UnindexedPackScanner(env, origin.id(), incarnation).run(this::sift))
         .recover(cause -> {
-          LOG.warn("origin={} not searched: {}", origin.id(), KintsugiException.from(cause).text());
+          LOG.warn("Failed to search for unjournaled versions origin={} error={}", origin.id(), KintsugiException.from(cause).text());
           return Future.succeededFuture();
         });
   }
@@ -99,7 +99,7 @@ final class UnjournaledVersionFinder {
                 }));
   }
 
-  /// As they were begun: of two that bear one key, the later one stays.
+  /// Oldest first, so that the newest version of a key wins.
   private List<List<Sound>> inTheirOrder() {
     return versions.values().stream()
         .sorted(

@@ -18,25 +18,23 @@ import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// Judges whether what lies on the origins of a version is a version: all of its segments, each
-/// with enough sound shards that say the same.
+/// Checks whether unjournaled shards form a complete object version: every segment must be present
+/// with at least k intact shards that share one footer.
 @Pure
 final class UnjournaledVersionValidator {
-  /// What became of it: a version to adopt, or the reason why not.
+  /// Either the version to adopt or the reason for rejecting it.
   record Judged(String name, @Nullable AdoptVersion version, @Nullable String refusal) {}
 
   private static final int ATTEMPT_SHIFT = 48;
 
   private UnjournaledVersionValidator() {}
 
-  /// Judges the sound shards of one version.
-  ///
-  /// @param spare origins that a shard may be said to be missing on
+  /// @param originIds origins to which missing shards may be assigned
   static Judged judge(List<Sound> shards, List<String> spare) {
     var first = shards.getFirst().manifest().draft();
     var name = first.bucket() + "/" + first.key() + " " + first.writeId();
     if (first.upload() != null) {
-      return refused(name, "a part of an upload; it can be sent again");
+      return refused(name, "part of a multipart upload; upload it again");
     }
     var bySegment = new TreeMap<Integer, List<Sound>>();
     shards.forEach(shard ->
@@ -48,20 +46,20 @@ final class UnjournaledVersionValidator {
     for (var of : bySegment.values()) {
       var segment = firstWhole(writings(of), segments.size(), offset, spare);
       if (segment == null) {
-        return refused(name, "segment " + segments.size() + " is not whole");
+        return refused(name, "segment " + segments.size() + " is incomplete");
       }
       segments.add(segment);
       offset += segment.sizeBytes();
     }
     var last = bySegment.lastEntry().getValue().getFirst().manifest();
     if (!last.draft().segment().last()) {
-      return refused(name, "its last segment is not there");
+      return refused(name, "the last segment is missing");
     }
     return new Judged(name, version(first, last.etag(), offset, segments), null);
   }
 
-  /// Stands for the attempt that wrote a shard where nothing tells it: no session ever counts so
-  /// far, and no two shards of a write have the same.
+  /// Returns an attempt id for a shard whose real one is unknown. It is unique within the write and
+  /// above any counter that a session reaches.
   static WriteId attempt(WriteId writeId, int index) {
     return new WriteId(writeId.session(), writeId.counter() + ((index + 1L) << ATTEMPT_SHIFT));
   }
@@ -76,10 +74,10 @@ final class UnjournaledVersionValidator {
     return new AdoptVersion(
         draft.bucket(),
         draft.key(),
-        Objects.requireNonNull(draft.version(), "an object's segment names its version"),
+        Objects.requireNonNull(draft.version(), "manifest has no version"),
         new ObjectInfo(
             sizeBytes,
-            Objects.requireNonNull(etag, "the last segment has the etag"),
+            Objects.requireNonNull(etag, "last segment has no ETag"),
             attributes.contentType(),
             attributes.headers(),
             attributes.metadata(),
@@ -88,8 +86,7 @@ final class UnjournaledVersionValidator {
         draft.created());
   }
 
-  /// What lies of one segment, by write: more than one was made of it if it was laid anew, and each
-  /// is good by itself.
+  /// A restriped segment has several writes, any of which is sufficient.
   private static Collection<List<Sound>> writings(List<Sound> shards) {
     var writings = new TreeMap<String, List<Sound>>();
     shards.forEach(shard ->
@@ -139,7 +136,7 @@ final class UnjournaledVersionValidator {
         locations(byIndex, layout, draft, spare));
   }
 
-  /// A shard that is not there is said to be missing somewhere, and so will be healed.
+  /// Missing shards get an unwritten location, so that they are healed.
   private static List<ShardLocation> locations(
       Map<Integer, Sound> byIndex,
       ErasureLayout layout,

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Reads the journals on the origins, checks the catalog against them and rebuilds it.
 @NullMarked
 package io.kintsugi.journal.recovery;
 

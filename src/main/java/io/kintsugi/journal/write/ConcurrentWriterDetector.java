@@ -16,16 +16,17 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 
-/// Notices that another process writes a journal beside this one: it was started on a copy of this
-/// node's catalog, and would take what is written here for litter.
+/// Detects another process writing journal files to the same origins. A node running on a copy of
+/// this catalog would treat this node's new shards as orphans.
 public final class ConcurrentWriterDetector {
   private final RuntimeEnvironment env;
   private final long life;
 
-  /// Sizes of what others have written, by origin; none of an origin that was silent last time.
+  /// Sizes of other processes' journal files, by origin id. Omits origins whose last listing
+  /// failed.
   private final Map<String, Map<String, Long>> seen = new HashMap<>();
 
-  /// Where they wrote, until that was compared: a look that finds nothing new takes nothing back.
+  /// Origins with foreign writes that have not been compared with the catalog yet.
   private final Set<String> unheeded = new HashSet<>();
 
   private boolean looking;
@@ -35,7 +36,7 @@ public final class ConcurrentWriterDetector {
     this.life = life;
   }
 
-  /// Origins that answer and on which others wrote since that was last [#heeded].
+  /// Returns the reachable origins with foreign writes since the last [#acknowledge].
   public Future<Set<String>> look() {
     if (looking) {
       return Future.succeededFuture(Set.of());
@@ -70,7 +71,7 @@ public final class ConcurrentWriterDetector {
         });
   }
 
-  /// What others wrote there was compared with the catalog.
+  /// Marks the foreign writes on these origins as compared.
   public void heeded(Collection<String> originIds) {
     unheeded.removeAll(originIds);
   }

@@ -11,12 +11,11 @@ import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/// One origin that the journal is being written to, one file after the other.
+/// Appends journal records to one origin, rolling over to a new file at the size limit.
 public final class JournalAppender {
-  /// A file that has grown so far is not appended to any more.
   private static final long FILE_BYTES = 16L * 1024 * 1024;
 
-  /// An origin that takes longer is left for another: those who wait do not wait for it.
+  /// Short, so that the replicator can switch origins before its callers time out.
   private static final long TIMEOUT_MILLIS = 2_000;
 
   private final RuntimeEnvironment env;
@@ -29,7 +28,7 @@ public final class JournalAppender {
   JournalAppender(RuntimeEnvironment env, OriginState origin, Supplier<JournalFileName> names) {
     this.env = env;
     originId = origin.id();
-    incarnation = Objects.requireNonNull(origin.incarnation(), "only an origin of ours is written");
+    incarnation = Objects.requireNonNull(origin.incarnation(), "origin has no incarnation");
     this.names = names;
   }
 
@@ -41,7 +40,7 @@ public final class JournalAppender {
     return incarnation;
   }
 
-  /// Done when the record is flushed there. After a failure nothing more is to be appended.
+  /// Completes when the record is durable. The appender must not be used after a failure.
   Future<JournalAppender> append(InlineBytes record) {
     var name = file == null ? names.get() : file;
     long offset = sizeBytes;

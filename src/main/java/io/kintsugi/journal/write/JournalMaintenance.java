@@ -24,8 +24,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Keeps the journal in enough places and short: what an origin took with it is written to another,
-/// and now and then a snapshot makes what is older than the one before it dispensable.
+/// Restores the journal's copy count after an origin is lost, and bounds its size by writing
+/// snapshots and pruning the files they supersede.
 public final class JournalMaintenance {
   private static final Logger LOG = LoggerFactory.getLogger(JournalMaintenance.class);
 
@@ -35,13 +35,12 @@ public final class JournalMaintenance {
   private final long snapshotBytes;
   private long lastSnapshotBytes;
 
-  /// What counts as one of the places where changes lie.
   private Set<OriginLife> counted = Set.of();
 
   private boolean atWork;
 
-  /// Makes a snapshot whenever so many bytes of changes were written, and no fewer than the last
-  /// snapshot had.
+  /// @param snapshotBytes the change volume that triggers a snapshot; the size of the previous
+  ///     snapshot applies if it is larger
   public JournalMaintenance(
       RuntimeEnvironment env, KeyRing keys, JournalReplicator scribe, long snapshotBytes) {
     this.env = env;
@@ -50,15 +49,14 @@ public final class JournalMaintenance {
     this.snapshotBytes = snapshotBytes;
   }
 
-  /// An origin until it is replaced.
   private record OriginLife(String id, @Nullable String incarnation) {
     static OriginLife of(OriginState origin) {
       return new OriginLife(origin.id(), origin.incarnation());
     }
   }
 
-  /// Counts on those who bear a journal: what one of them took with it is written to another, also
-  /// if nothing was written there lately.
+  /// Tracks every origin with journal files, so that its loss is noticed even if it is no longer
+  /// written to.
   public void count(List<Bearer> bearers) {
     counted =
         bearers.stream()
@@ -67,7 +65,6 @@ public final class JournalMaintenance {
             .collect(Collectors.toSet());
   }
 
-  /// Looks whether there is something to do, and does it.
   public Future<Void> tend() {
     if (atWork || scribe.isBusy()) {
       return Future.succeededFuture();
@@ -86,7 +83,7 @@ public final class JournalMaintenance {
       scribe.noteThin();
     }
     boolean grown = scribe.writtenBytes() >= Math.max(snapshotBytes, lastSnapshotBytes);
-    // With too few origins to write to, nothing can be made better now.
+    // Maintenance cannot help while too few failure domains are writable.
     return (grown || scribe.isThin())
             && JournalReplicaTracker.usableDomains(origins) >= scribe.wanted()
         ? tend(origins, grown)
@@ -106,7 +103,7 @@ public final class JournalMaintenance {
           thicken(catalog, bearers);
           long kept = JournalCoverage.snapshot(bearers, scribe.wanted());
           boolean bare = catalog.firstKept() - 1 > kept;
-          // What was left of earlier attempts goes first: they may have failed for want of room.
+          // Prune unfinished snapshots first; they may have failed for lack of space.
           return grown || bare
               ? prune(all, 0).compose(_ -> snapshot(catalog, origins, kept))
               : Future.succeededFuture();
@@ -117,13 +114,13 @@ public final class JournalMaintenance {
     long reached = JournalCoverage.reached(catalog.firstKept() - 1, bearers, scribe.wanted());
     if (!scribe.isBusy()) {
       if (reached < scribe.reachedSeq()) {
-        LOG.info("journal written again from={} to={}", reached + 1, scribe.reachedSeq());
+        LOG.info("Re-replicating journal fromSeq={} toSeq={}", reached + 1, scribe.reachedSeq());
       }
       scribe.repeat(reached);
     }
   }
 
-  /// The older snapshot is kept with all that follows it, should the new one turn out unreadable.
+  /// Retains the previous snapshot and all later changes in case the new one becomes unreadable.
   private Future<Void> snapshot(JournalState catalog, List<OriginState> origins, long kept) {
     var chosen =
         JournalReplicaTracker.choose(origins, List.of(), Set.of(), Set.of(), scribe.wanted());
@@ -151,10 +148,10 @@ public final class JournalMaintenance {
               : env.bus()
                   .request(
                       OriginJournalContract.REMOVE_JOURNAL.at(bearer.origin().id()),
-                      new RemoveJournal(incarnation, names, "none is needed behind change " + kept))
+                      new RemoveJournal(incarnation, names, "superseded by the snapshot at change " + kept))
                   .onFailure(cause ->
                       LOG.warn(
-                          "origin={} old journal files stay: {}",
+                          "Failed to prune journal files origin={} error={}",
                           bearer.origin().id(),
                           KintsugiException.from(cause).text()))
                   .otherwiseEmpty();

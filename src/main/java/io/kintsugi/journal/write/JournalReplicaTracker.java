@@ -9,27 +9,26 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 
-/// On how many origins each change lies, and on which.
+/// Decides how many copies of the journal to keep and which origins receive them.
 @Pure
 public final class JournalReplicaTracker {
-  /// From so many origins on, buckets survive two losses unless they are told otherwise.
+  /// Pools of this size default to a parity of two.
   private static final int ORIGINS_FOR_TWO = 4;
 
-  /// Objects do not grow: a day of changes may become as many of them as it has seconds.
+  /// S3 cannot append, so every record becomes a separate object.
   private static final String MANY_FILES = "s3";
 
   private JournalReplicaTracker() {}
 
-  /// One more than the losses that any bucket survives, and never a single one where there are two
-  /// origins; as far as there are failure domains.
+  /// Returns one more than the highest bucket parity and at least two, limited by the number of
+  /// failure domains.
   public static int wanted(int parityMax, List<OriginState> origins) {
     int usual = origins.size() >= ORIGINS_FOR_TWO ? 3 : 2;
     int domains = (int) origins.stream().map(OriginState::domain).distinct().count();
     return Math.max(1, Math.min(domains, Math.max(usual, parityMax + 1)));
   }
 
-  /// Also one that is full: records are small, and without them nothing could be deleted there. Not
-  /// one that is to be removed.
+  /// Full origins are usable: records are small, and deletions must be journaled to free space.
   static boolean isUsable(OriginState origin) {
     return origin.marker().equals("ours")
         && !origin.flags().contains(OriginState.DRAINING)
@@ -37,11 +36,10 @@ public final class JournalReplicaTracker {
         && (origin.health().equals("healthy") || origin.health().equals("degraded"));
   }
 
-  /// Further origins to write to: usable, of domains that none of `held` is in, those that failed
-  /// lately last, then those where every record is a file of its own, else the healthiest and
-  /// roomiest first.
+  /// Chooses additional origins in unused failure domains. Prefers those without a recent failure,
+  /// then appendable, writable and healthy ones, then by priority and free space.
   ///
-  /// @param failed just now: not one of them
+  /// @param failed origins to exclude
   static List<OriginState> choose(
       List<OriginState> origins,
       Collection<String> held,
@@ -70,7 +68,6 @@ public final class JournalReplicaTracker {
     return chosen;
   }
 
-  /// How many distinct domains can be written to now.
   static int usableDomains(List<OriginState> origins) {
     return (int)
         origins.stream()

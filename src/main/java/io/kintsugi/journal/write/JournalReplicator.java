@@ -31,17 +31,18 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Copies the catalog's changes to the origins, in their order. One round at a time: it reads what
-/// is new, writes it as one record to every outlet, and who asked meanwhile is served by the next.
+/// Copies catalog changes to the origins in sequence order.
 ///
-/// The catalog is the truth: what is not known to lie on enough origins is read there again.
+/// One round runs at a time: it reads the new changes and appends them as one record to every
+/// replica. Callers that arrive during a round share the next one (group commit). Nothing is
+/// buffered; after a failure the changes are read from the catalog again.
 public final class JournalReplicator {
   private static final Logger LOG = LoggerFactory.getLogger(JournalReplicator.class);
   private static final int CHANGES_MAX = 5_000;
   private static final int BYTES_MAX = 2 * 1024 * 1024;
   private static final Duration TRY_AGAIN = Duration.ofSeconds(1);
 
-  /// An origin that failed is not chosen before this, if there are others.
+  /// After a failure, an origin is chosen last for this long.
   private static final Duration SHUN = Duration.ofSeconds(30);
 
   private final RuntimeEnvironment env;
@@ -71,7 +72,7 @@ public final class JournalReplicator {
     life = env.random().nextLong();
   }
 
-  /// Begins behind the last change that lies on enough origins; done when it has caught up.
+  /// Starts after the durable change `from`. Completes when replication has caught up.
   public Future<Long> begin(String clusterId, long from, int parity, int copies) {
     cluster = clusterId;
     reached = from;
@@ -82,7 +83,7 @@ public final class JournalReplicator {
     return reach();
   }
 
-  /// Stops; what is being written is finished.
+  /// Stops after the current round.
   public void pause() {
     open = false;
   }
@@ -107,7 +108,7 @@ public final class JournalReplicator {
     return warning;
   }
 
-  /// Bytes of records since [#noteSnapshot].
+  /// Returns the bytes appended since the last snapshot.
   long writtenBytes() {
     return writtenBytes;
   }
@@ -116,7 +117,7 @@ public final class JournalReplicator {
     writtenBytes = 0;
   }
 
-  /// Whether changes lie, or may lie, on fewer origins than they should.
+  /// Returns whether some changes may have too few copies.
   boolean isThin() {
     return thin;
   }
@@ -125,9 +126,8 @@ public final class JournalReplicator {
     thin = true;
   }
 
-  /// Everything behind this change is written once more, to the origins that are written now: a
-  /// page after each round, so that those who wait for a change do not wait for all that was before
-  /// it.
+  /// Copies all changes after `seq` to the current replicas again, one page per round so that new
+  /// changes are not delayed.
   void repeat(long seq) {
     thin = false;
     repeated = seq;
@@ -147,11 +147,11 @@ public final class JournalReplicator {
     return new JournalFileName(life, ++files, snapshot);
   }
 
-  /// Done when every change that is committed by now lies on enough origins.
+  /// Completes when every change committed so far is durable on the replicas.
   public Future<Long> reach() {
     if (!open) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.UNAVAILABLE, "the journal is not being written now"));
+          KintsugiException.of(FailureCode.UNAVAILABLE, "Cannot sync the journal: replication is stopped"));
     }
     Promise<Long> promise = Promise.promise();
     waiting.add(promise);
@@ -159,7 +159,6 @@ public final class JournalReplicator {
     return promise.future();
   }
 
-  /// Begins a round, if none is under way.
   void kick() {
     if (busy || !open || (waiting.isEmpty() && !isRepeating())) {
       return;
@@ -177,7 +176,7 @@ public final class JournalReplicator {
           } else {
             var failure = KintsugiException.from(done.cause());
             warning = failure.text();
-            LOG.warn("journal seq={} not written on: {}", reached, failure.text());
+            LOG.warn("Journal replication failed durableSeq={} error={}", reached, failure.text());
             asked.forEach(promise -> promise.fail(failure));
             retry();
           }
@@ -197,7 +196,7 @@ public final class JournalReplicator {
         .compose(changes -> put(changes.changes()))
         .onSuccess(last -> repeated = last)
         .onFailure(cause -> {
-          LOG.warn("journal not written again: {}", KintsugiException.from(cause).text());
+          LOG.warn("Journal re-replication failed error={}", KintsugiException.from(cause).text());
           repeatTo = 0;
           thin = true;
         })
@@ -207,7 +206,7 @@ public final class JournalReplicator {
   private @Nullable String shortage() {
     return outlets.isEmpty() || outlets.size() >= wanted
         ? null
-        : "changes lie on " + outlets.size() + " origins instead of " + wanted;
+        : "the journal is written to " + outlets.size() + " origins instead of " + wanted;
   }
 
   private void retry() {
@@ -218,8 +217,8 @@ public final class JournalReplicator {
           () -> {
             retrying = false;
             if (open) {
-              // Whoever asks is told by then; nobody waits for this one.
-              reach().onFailure(cause -> LOG.debug("journal still waits", cause));
+              // The waiters have already been failed; this retry has no caller.
+              reach().onFailure(cause -> LOG.debug("Journal retry failed", cause));
             }
           });
     }
@@ -243,7 +242,7 @@ public final class JournalReplicator {
             CatalogJournalContract.READ_CHANGES, new ReadChanges(after, CHANGES_MAX, BYTES_MAX));
   }
 
-  /// Answers the last of them, once they lie on enough origins.
+  /// Returns the last sequence number once the changes are durable.
   private Future<Long> put(List<Change> changes) {
     return parity(changes)
         .compose(_ -> env.compute(() -> record(changes)))
@@ -263,7 +262,7 @@ public final class JournalReplicator {
             .encode(key));
   }
 
-  /// A bucket that survives more losses needs a journal that does.
+  /// The journal must survive as many failures as the most redundant bucket.
   private Future<?> parity(List<Change> changes) {
     boolean buckets = changes.stream().anyMatch(change -> change.kind().startsWith("bucket-"));
     return buckets
@@ -280,14 +279,13 @@ public final class JournalReplicator {
         .compose(list -> {
           int before = wanted;
           wanted = JournalReplicaTracker.wanted(parityMax, list.origins());
-          // Those that come to the others know nothing of what was written before.
+          // Additional replicas lack the earlier changes.
           thin |= wanted > before;
           forget(list.origins());
           return spread(new Spread(record, list.origins(), new HashSet<>(), new HashSet<>()));
         });
   }
 
-  /// An origin that is not what it was takes nothing more.
   private void forget(List<OriginState> origins) {
     var now = env.clock().instant();
     shunned.values().removeIf(until -> until.isBefore(now));
@@ -302,7 +300,7 @@ public final class JournalReplicator {
       if (usable) {
         kept.add(outlet);
       } else {
-        lose(outlet, "it cannot be written now");
+        lose(outlet, "origin is not writable");
       }
     }
     outlets = kept;
@@ -310,17 +308,16 @@ public final class JournalReplicator {
 
   private void lose(JournalAppender outlet, String why) {
     thin = true;
-    LOG.warn("journal leaves origin={} because={}", outlet.originId(), why);
+    LOG.warn("Journal replica dropped origin={} reason={}", outlet.originId(), why);
   }
 
-  /// One record on its way.
   private record Spread(
       InlineBytes record,
       List<OriginState> origins,
       Set<JournalAppender> landed,
       Set<String> failed) {}
 
-  /// Writes one record to as many origins as are wanted, moving on to others where one fails.
+  /// Appends a record to the target number of origins, replacing any that fail.
   private Future<?> spread(Spread spread) {
     var held = outlets.stream().map(JournalAppender::originId).toList();
     int missing = wanted - outlets.size();
@@ -352,16 +349,16 @@ public final class JournalReplicator {
     lose(outlet, failure.text());
   }
 
-  /// As many as are wanted, or as can be had; but never none.
+  /// Accepts fewer copies than the target, but at least one.
   private Future<?> enough(Spread spread) {
     int landed = spread.landed().size();
     if (landed == 0) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.UNAVAILABLE, "no origin takes the journal"));
+          KintsugiException.of(FailureCode.UNAVAILABLE, "Cannot write the journal to any origin. Check origin health and free space."));
     }
     if (landed < wanted) {
       thin = true;
-      LOG.warn("journal on {} of {} origins", landed, wanted);
+      LOG.warn("Journal is under-replicated copies={} target={}", landed, wanted);
     }
     return Future.succeededFuture();
   }

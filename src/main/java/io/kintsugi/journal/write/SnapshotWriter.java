@@ -23,8 +23,8 @@ import java.util.Objects;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// One snapshot on its way to some origins. It counts only once its last record is there, and until
-/// then nothing that is older is given up.
+/// Streams one catalog snapshot to a set of origins. The snapshot becomes valid only when its
+/// trailer has been written.
 final class SnapshotWriter {
   private static final Logger LOG = LoggerFactory.getLogger(SnapshotWriter.class);
   private static final int ROWS_MAX = 5_000;
@@ -52,7 +52,7 @@ final class SnapshotWriter {
     this.origins = new ArrayList<>(origins);
   }
 
-  /// Done when it lies whole on every one of the origins.
+  /// Completes when every origin has the complete snapshot.
   Future<SnapshotWriter> run() {
     return env.bus()
         .request(CatalogJournalContract.MAKE_SNAPSHOT, new MakeSnapshot())
@@ -62,7 +62,7 @@ final class SnapshotWriter {
         })
         .onSuccess(_ ->
             LOG.info(
-                "journal snapshot seq={} bytes={} origins={}",
+                "Journal snapshot written seq={} bytes={} origins={}",
                 seq,
                 sizeBytes,
                 origins.stream().map(OriginState::id).toList()))
@@ -99,7 +99,7 @@ final class SnapshotWriter {
           sizeBytes += bytes.sizeBytes();
           var appends = new ArrayList<Future<?>>();
           for (var origin : origins) {
-            var incarnation = Objects.requireNonNull(origin.incarnation(), "one of ours");
+            var incarnation = Objects.requireNonNull(origin.incarnation(), "origin has no incarnation");
             var request = new AppendJournal(name.fileName(), incarnation, offset, bytes, last);
             appends.add(
                 env.bus()
@@ -114,10 +114,7 @@ final class SnapshotWriter {
     return Future.failedFuture(
         KintsugiException.of(
             FailureCode.UNAVAILABLE,
-            "snapshot not written to "
-                + origin.id()
-                + ": "
-                + KintsugiException.from(cause).text()));
+            "Cannot write journal snapshot to origin " + origin.id() + ": " + KintsugiException.from(cause).text()));
   }
 
   long seq() {

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Replicates catalog changes and snapshots to the origins and prunes old journal files.
 @NullMarked
 package io.kintsugi.journal.write;
 

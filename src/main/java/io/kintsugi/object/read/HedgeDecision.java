@@ -2,27 +2,25 @@ package io.kintsugi.object.read;
 
 import io.kintsugi.core.Pure;
 
-/// Whether a shard that has not come in its usual time is looked for elsewhere as well.
+/// Decides whether to hedge a late shard read by also reading another shard.
 @Pure
 public enum HedgeDecision {
   READ_ANOTHER,
-  /// When most shards of a stripe dawdle, it is the house that is slow: others would not help.
+  /// Most reads of the stripe are late, so the bottleneck is probably this node.
   ALL_DAWDLE,
-  /// When most origins are ill, more reads make them no better.
+  /// Most origins are impaired, so extra reads would only add load.
   POOL_IS_ILL,
-  /// So many extra reads as are allowed have been made.
+  /// The hedging budget is exhausted.
   NO_BUDGET;
 
-  /// What one read more adds to the budget.
+  /// Limits hedged reads to 5% of all reads.
   static final double SHARE = 0.05;
 
-  /// So many extra reads may be saved up for the moment when an origin becomes slow.
+  /// The largest burst of hedged reads.
   public static final double SAVED_MAX = 8;
 
-  /// @param waiting shards of the stripe that have not come
-  /// @param asked all shards of the stripe that were asked for
-  /// @param ill origins that are not healthy, or are known to dawdle
-  /// @param tokens extra reads that are left
+  /// @param impairedOrigins the number of origins that are slow or not healthy
+  /// @param tokens the remaining budget, in reads
   static HedgeDecision decide(int k, int waiting, int asked, int ill, int origins, double tokens) {
     if (k > 1 && asked > 1 && 2 * waiting > asked) {
       return ALL_DAWDLE;

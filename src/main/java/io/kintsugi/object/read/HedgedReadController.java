@@ -9,15 +9,14 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 
-/// Knows how long each origin usually takes to give a shard, and how many extra reads are left for
-/// when one takes longer.
+/// Tracks the read latency of each origin and the token budget for hedged reads.
 public final class HedgedReadController {
   private static final Duration PERIOD = Duration.ofSeconds(1);
 
-  /// Nothing is called late before this.
   private static final long LATE_NANOS_MIN = 20_000_000;
 
-  /// An origin that has always been slow is no measure of what is late.
+  /// Caps the hedge delay relative to other origins, so that a consistently slow origin is still
+  /// hedged.
   private static final long SIBLINGS = 3;
 
   private static final long FRESH_NANOS = 100_000_000;
@@ -31,7 +30,7 @@ public final class HedgedReadController {
   private long siblingsAtNanos;
   private double tokens = HedgeDecision.SAVED_MAX;
 
-  /// @param slowNanos late in any case
+  /// @param slowNanos the upper bound of the hedge delay
   public HedgedReadController(RuntimeEnvironment env, OriginStateCache origins, long slowNanos) {
     this.env = env;
     this.origins = origins;
@@ -53,19 +52,17 @@ public final class HedgedReadController {
     counts.merge(what, 1L, Long::sum);
   }
 
-  /// A shard was asked for.
   void asked() {
     tokens = Math.min(HedgeDecision.SAVED_MAX, tokens + HedgeDecision.SHARE);
     count("shard_reads_total");
   }
 
-  /// The first block of a shard took so long, or was not waited for any longer.
+  /// Records the time until a shard's first block arrived or its read was abandoned.
   void took(String originId, long nanos, boolean late) {
     times.computeIfAbsent(originId, _ -> new ReadLatencyTracker()).took(nanos, late, env.nanos());
   }
 
-  /// From when on a shard is late: after the p95 of its origin, but not after more than three times
-  /// what its siblings need.
+  /// Returns the time after which a read is late: the origin's p95, capped by the peer limit.
   long lateNanos(String originId) {
     long siblings = siblingsNanos();
     if (siblings == 0) {
@@ -76,7 +73,7 @@ public final class HedgedReadController {
     return Math.clamp(usual, Math.min(LATE_NANOS_MIN, slowNanos), slowNanos);
   }
 
-  /// Three times the median of what the origins need; 0 if none was measured yet.
+  /// Returns three times the median p95 of all origins, or 0 without measurements.
   private long siblingsNanos() {
     long now = env.nanos();
     if (siblingsKnown == 0 || now - siblingsAtNanos > FRESH_NANOS) {
@@ -92,13 +89,13 @@ public final class HedgedReadController {
     return siblingsKnown;
   }
 
-  /// How good an origin is, as far as reads have shown, too.
+  /// Returns the origin's rank, demoted if its recent reads were slow.
   OriginRank rank(String originId) {
     var rank = OriginRank.of(origins.find(originId));
     return dawdles(originId) ? rank.dawdling() : rank;
   }
 
-  /// It has been late so often that it is read only in need.
+  /// Returns whether the origin was late so often that it should be a last resort.
   boolean dawdles(String originId) {
     var own = times.get(originId);
     return own != null && own.dawdles(env.nanos());
@@ -114,13 +111,12 @@ public final class HedgedReadController {
     return hedge;
   }
 
-  /// Extra shards are read.
   void hedged(int shards) {
     tokens -= shards;
     counts.merge("hedged_reads_total", (long) shards, Long::sum);
   }
 
-  /// What came far too late is read elsewhere, budget or not.
+  /// Counts reads that replace very slow ones. These do not consume the budget.
   void replaced(int shards) {
     counts.merge("slow_reads_replaced_total", (long) shards, Long::sum);
   }

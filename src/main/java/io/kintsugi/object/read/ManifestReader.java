@@ -21,8 +21,8 @@ import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.util.List;
 
-/// Reads what a segment says of itself: the manifest in its footer, which is the one that was
-/// committed, or none.
+/// Reads a segment's manifest from a shard footer and verifies it against the digest in the
+/// catalog.
 public final class ManifestReader {
   private final DataPathContext shop;
 
@@ -30,7 +30,7 @@ public final class ManifestReader {
     this.shop = shop;
   }
 
-  /// The manifest of a segment, from the first shard that gives it whole.
+  /// Returns the manifest from the first shard with an intact footer, or fails with `UNAVAILABLE`.
   public Future<SegmentManifest> read(Segment segment) {
     return read(segment, segment.locations().stream().filter(ShardLocation::landed).toList(), 0);
   }
@@ -38,7 +38,7 @@ public final class ManifestReader {
   private Future<SegmentManifest> read(Segment segment, List<ShardLocation> places, int at) {
     if (at == places.size()) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.UNAVAILABLE, "no shard gives its footer now"));
+          KintsugiException.of(FailureCode.UNAVAILABLE, "Cannot read the segment manifest from any shard"));
     }
     return footer(segment, places.get(at))
         .map(footer -> decode(segment, footer))
@@ -84,6 +84,6 @@ public final class ManifestReader {
             instanceof ShardFooter.Decoded.Ok(var known)) {
       return known;
     }
-    throw KintsugiException.of(FailureCode.CORRUPT, "not the footer that was committed");
+    throw KintsugiException.of(FailureCode.CORRUPT, "The shard footer does not match the catalog");
   }
 }

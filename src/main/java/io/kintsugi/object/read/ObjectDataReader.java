@@ -11,12 +11,11 @@ import java.util.ArrayDeque;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// A range of an object that is being read, stripe by stripe. Whatever it gives was verified.
+/// Reads a byte range of an object stripe by stripe, with prefetching. Returns only verified data.
 public final class ObjectDataReader {
-  /// Stripes that are fetched while one is being taken.
   private static final int STRIPES_AHEAD = 2;
 
-  /// Blocks of one shard in memory at once: those of the stripes, and a window on its way.
+  /// The blocks in memory per shard: the current and prefetched stripes, plus one stream window.
   private static final int BLOCKS_HELD = STRIPES_AHEAD + 3;
 
   private final DataPathContext shop;
@@ -36,18 +35,18 @@ public final class ObjectDataReader {
     pieces = new ArrayDeque<>(SegmentRangeResolver.pieces(entry.segments(), offset, lengthBytes));
   }
 
-  /// What a read of so many bytes may hold.
+  /// Estimates the peak memory use of a read of this length.
   public static long memoryBytes(ObjectEntry entry, long lengthBytes) {
     int k = entry.segments().stream().mapToInt(segment -> segment.layout().k()).max().orElse(1);
     long blocks = Math.min(BLOCKS_HELD, lengthBytes / StripeLayout.PAYLOAD_BYTES / k + 1);
     return k * Math.min(blocks * StripeLayout.BLOCK_BYTES, lengthBytes + StripeLayout.HEAD_BYTES);
   }
 
-  /// The next verified bytes, in order; an empty list at the end. One call at a time.
+  /// Returns the next verified buffers, or an empty list at the end. Calls must not overlap.
   public Future<List<Buffer>> next() {
     if (closed) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.CANCELLED, "the read was called off"));
+          KintsugiException.of(FailureCode.CANCELLED, "The read was cancelled"));
     }
     fetchAhead();
     return ahead.isEmpty() ? Future.succeededFuture(List.of()) : ahead.remove();
@@ -73,7 +72,7 @@ public final class ObjectDataReader {
       return null;
     }
     var fresh = new SegmentReader(shop, entry, piece, damage);
-    // Stripes of the one before are on their way still; of those before that, none.
+    // Only the most recent readers can still have stripes in flight.
     while (open.size() > STRIPES_AHEAD + 1) {
       open.remove().close();
     }
@@ -83,7 +82,7 @@ public final class ObjectDataReader {
     return fresh;
   }
 
-  /// Ends the read, at its end or before it.
+  /// Cancels outstanding reads and reports any damage found.
   public void close() {
     if (!closed) {
       closed = true;

@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The damage that one read met. Each shard is reported once; a read that lasts does not keep it to
-/// itself until its end.
+/// Reports the damaged shards that one read finds, so that they are healed. Each shard is reported
+/// once, within a second, even if the read is still running.
 final class ReadDamageReporter {
   private static final Logger LOG = LoggerFactory.getLogger(ReadDamageReporter.class);
   private static final Duration GATHER = Duration.ofSeconds(1);
@@ -47,7 +47,7 @@ final class ReadDamageReporter {
         .addKeyValue("bucket", bucket)
         .addKeyValue("object", key)
         .log(
-            "shard damaged write={} index={} origin={} evidence={} detail=\"{}\"",
+            "Read found damaged shard write={} index={} origin={} status={} detail=\"{}\"",
             writeId,
             at.index(),
             at.originId(),
@@ -60,7 +60,6 @@ final class ReadDamageReporter {
     }
   }
 
-  /// Reports what was not reported yet.
   void report() {
     if (gathering != null) {
       gathering.cancel();
@@ -85,7 +84,7 @@ final class ReadDamageReporter {
                 .addKeyValue("object", key)
                 .addKeyValue("code", KintsugiException.from(cause).code())
                 .log(
-                    "damage not reported, a scan must find it again: {}",
+                    "Failed to report damage; leaving it to the next scan error={}",
                     KintsugiException.from(cause).text()));
   }
 }

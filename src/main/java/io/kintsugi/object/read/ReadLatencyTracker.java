@@ -2,23 +2,20 @@ package io.kintsugi.object.read;
 
 import java.util.Arrays;
 
-/// How long one origin takes until the first block of a shard has come, and how often that was too
-/// long.
+/// Tracks one origin's time to first block and how often its recent reads were late.
 final class ReadLatencyTracker {
   private static final int SAMPLES = 100;
 
-  /// Fewer say nothing.
   private static final int SAMPLES_MIN = 10;
 
-  /// So many more make it worth to look again.
   private static final int SORT_EVERY = 5;
 
-  /// Of so many reads, this many that dawdled make a dawdler; five of a hundred always do.
+  /// An origin is slow if 4 of its last 8 reads were late. By definition, 5% of normal reads are.
   private static final int LAST = 8;
 
   private static final int LATE = 4;
 
-  /// So long after it dawdled last it is given another chance.
+  /// The history is cleared this long after the last late read, so that the origin is tried again.
   private static final long LATE_NANOS = 30_000_000_000L;
 
   private final long[] nanos = new long[SAMPLES];
@@ -40,7 +37,6 @@ final class ReadLatencyTracker {
     return count >= SAMPLES_MIN;
   }
 
-  /// Nobody waits longer than this but for five of a hundred.
   long p95Nanos() {
     if (count - sortedCount >= SORT_EVERY) {
       var sorted = Arrays.copyOf(nanos, (int) Math.min(count, SAMPLES));

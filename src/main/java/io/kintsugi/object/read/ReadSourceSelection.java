@@ -9,33 +9,30 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 
-/// From which shards a stripe is read.
+/// Selects the shards from which a stripe is read.
 @Pure
 sealed interface ReadSourceSelection {
-  /// These hold the very bytes that are wanted.
+  /// These shards contain the requested bytes, so no decoding is needed.
   record Direct(List<Candidate> shards) implements ReadSourceSelection {}
 
-  /// Exactly k shards, ascending, from which the bytes that are wanted can be rebuilt.
+  /// Exactly k shards, in index order, from which the requested bytes are reconstructed.
   record Rebuild(List<Candidate> shards) implements ReadSourceSelection {}
 
   /// Too few shards are left.
   record Lost() implements ReadSourceSelection {}
 
-  /// What may be expected of a copy, best first.
+  /// How desirable a replica is as a source, best first.
   enum Hope {
-    /// Its block is here already.
+    /// Its block has already been received.
     ARRIVED,
     GOOD,
-    /// It was slow or bad elsewhere, or lies on an origin that is unhealthy or dawdles: only in
-    /// need.
+    /// It was slow or failed for another stripe, or its origin is slow or unhealthy.
     POOR,
-    /// It was asked for this very block, and is late: the last that is waited for.
+    /// Its block for this stripe was requested and is overdue.
     LATE
   }
 
-  /// One copy of one shard that might be read.
-  ///
-  /// @param rank how good its origin is
+  /// A shard replica that could be read, with the rank of its origin.
   record Candidate(int index, String attemptId, Hope hope, OriginRank rank) {
     boolean isPoor() {
       return hope.compareTo(Hope.POOR) >= 0;
@@ -52,18 +49,18 @@ sealed interface ReadSourceSelection {
           .thenComparingInt(Candidate::index)
           .thenComparing(Candidate::attemptId);
 
-  /// To go on waiting for what is late is worse than any number of poor ones.
+  /// One late replica is worse than any number of poor ones.
   Comparator<List<Candidate>> FEWER_POOR =
       Comparator.<List<Candidate>>comparingLong(list -> count(list, Candidate::isLate))
           .thenComparingLong(list -> count(list, Candidate::isPoor));
 
-  /// A whole stripe is read from the origins that come first by health and priority; among equals
-  /// the data shards are read, because what need not be rebuilt is cheapest. Less than a stripe is
-  /// read where it lies, unless that is poor.
+  /// A full stripe is read from the best origins by health and priority, preferring data shards
+  /// among equals to avoid decoding. A partial stripe is read directly from its data shards unless
+  /// one of them is poor.
   ///
-  /// @param first first data shard that holds a wanted byte
-  /// @param last last data shard that holds a wanted byte
-  /// @param freshen whether of several copies the second best is read, to keep it known
+  /// @param first the first data shard that contains requested bytes
+  /// @param last the last data shard that contains requested bytes
+  /// @param explore whether to read the second-best replica, to refresh its latency estimate
   static ReadSourceSelection choose(
       int k, int first, int last, List<Candidate> candidates, boolean freshen) {
     if (k == 1) {
@@ -121,10 +118,8 @@ sealed interface ReadSourceSelection {
     return candidates.stream().filter(what).count();
   }
 
-  /// Whether a stripe that is lost now may be read again once origins that do not answer do.
-  ///
-  /// @param sound how many distinct shards are good
-  /// @param unreachable how many others could not be judged
+  /// Returns whether the stripe could be read if the unreachable shards came back. Both counts are
+  /// of distinct shard indexes.
   static boolean mayReturn(int k, int sound, int unreachable) {
     return sound + unreachable >= k;
   }

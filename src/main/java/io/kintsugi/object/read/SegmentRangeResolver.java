@@ -6,20 +6,18 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Which bytes of an object a reader wants, and in which segments they lie.
+/// Resolves a requested byte range against the object size and maps it to segments.
 @Pure
 public sealed interface SegmentRangeResolver {
   record Satisfiable(long offset, long lengthBytes) implements SegmentRangeResolver {}
 
-  /// Misses the object.
+  /// The range is outside the object.
   record Unsatisfiable() implements SegmentRangeResolver {}
 
-  /// Not a range at all.
+  /// The bounds are inconsistent.
   record Malformed(String reason) implements SegmentRangeResolver {}
 
-  /// A piece of a segment.
-  ///
-  /// @param offset of its first byte in the segment
+  /// A byte range relative to the start of a segment.
   record Piece(Segment segment, long offset, long lengthBytes) {}
 
   static SegmentRangeResolver resolve(
@@ -30,10 +28,10 @@ public sealed interface SegmentRangeResolver {
     if (first == null) {
       return last == null
           ? new Satisfiable(0, sizeBytes)
-          : new Malformed("a range has an end and no beginning");
+          : new Malformed("The range has an end but no start");
     }
     if (first < 0 || (last != null && last < first)) {
-      return new Malformed("a range ends before it begins");
+      return new Malformed("The range starts before 0 or ends before its start");
     }
     if (first >= sizeBytes) {
       return new Unsatisfiable();
@@ -45,7 +43,7 @@ public sealed interface SegmentRangeResolver {
   private static SegmentRangeResolver resolveSuffix(
       long sizeBytes, @Nullable Long first, @Nullable Long last, long suffixBytes) {
     if (first != null || last != null || suffixBytes < 0) {
-      return new Malformed("a range is either from an offset or a suffix");
+      return new Malformed("A suffix range must not be negative or have a start or end");
     }
     if (suffixBytes == 0 || sizeBytes == 0) {
       return new Unsatisfiable();
@@ -54,9 +52,9 @@ public sealed interface SegmentRangeResolver {
     return new Satisfiable(sizeBytes - length, length);
   }
 
-  /// The pieces of the segments that hold a range, in order; none of them is empty. The segments
-  /// follow one another in the list's order, whatever their own offsets count from; those before
-  /// the first one may have been left out.
+  /// Splits a range into non-empty segment slices. The segments must be consecutive, but leading
+  /// ones may be omitted. Positions are accumulated from sizes, because stored offsets can be
+  /// relative to a part.
   static List<Piece> pieces(List<Segment> segments, long offset, long lengthBytes) {
     var pieces = new ArrayList<Piece>();
     long end = offset + lengthBytes;
@@ -72,9 +70,9 @@ public sealed interface SegmentRangeResolver {
     }
     long found = pieces.stream().mapToLong(Piece::lengthBytes).sum();
     if (found != lengthBytes) {
-      // A read that ends early would pass for a whole one.
+      // Otherwise a truncated read would appear complete.
       throw new IllegalArgumentException(
-          "the segments hold %d of %d bytes from %d".formatted(found, lengthBytes, offset));
+          "The segments cover only %d of %d bytes from offset %d".formatted(found, lengthBytes, offset));
     }
     return pieces;
   }

@@ -21,7 +21,8 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// A range of one segment that is being read, and the copies of its shards.
+/// Reads a byte range of one segment. It holds the shard streams and replica state that the
+/// segment's stripe readers share.
 final class SegmentReader {
   private final DataPathContext shop;
   private final FindObject object;
@@ -62,12 +63,11 @@ final class SegmentReader {
     return copies;
   }
 
-  /// Whether anything can lie where the row says.
+  /// Returns false if the replica was never durable, failed permanently or is on a replaced origin.
   boolean isThere(ShardReplica copy) {
     return copy.at().landed() && copy.lost() == null && !shop.origins().isGone(copy.at());
   }
 
-  /// Whether a block is on its way already, or has come.
   boolean isUnderWay(ShardReplica copy, int stripe) {
     return copy.feeds().stream().anyMatch(feed -> feed.covers(stripe));
   }
@@ -76,9 +76,9 @@ final class SegmentReader {
     return new StripeReader(shop, this, stripe).read();
   }
 
-  /// A block of a copy, not yet verified. If it cannot be had, what that means has been noted.
+  /// Reads an unverified block. A failure is recorded on the replica before it is returned.
   ///
-  /// @param lastResort no other copy could give it
+  /// @param lastResort true if no other replica can supply the block
   Future<byte[]> block(ShardReplica copy, int stripe, boolean lastResort) {
     return feed(copy, stripe, lastResort)
         .block(stripe)
@@ -105,8 +105,8 @@ final class SegmentReader {
     return feed;
   }
 
-  /// The last stripe that a shard is likely to be needed for: the last cells of a range may lie in
-  /// others.
+  /// Returns the last stripe that needs this shard. The range may end before the shard's cell in
+  /// the final stripe.
   private int lastStripe(ShardReplica copy, int stripe) {
     int last = range.lastStripe();
     int k = range.striping().geometry().k();
@@ -136,7 +136,7 @@ final class SegmentReader {
   private void missing(ShardReplica copy, boolean named) {
     copy.lose(named ? ShardStatus.MISSING : ShardStatus.UNKNOWN);
     if (named) {
-      damaged(copy, ShardStatus.MISSING, "not where the catalog says");
+      damaged(copy, ShardStatus.MISSING, "shard not found at its catalog location");
     }
   }
 
@@ -144,8 +144,8 @@ final class SegmentReader {
     damage.met(segment.writeId(), copy.at(), evidence, detail);
   }
 
-  /// Asks the catalog once more: a heal may have moved the shard since the object was found. Copies
-  /// that came to be meanwhile are read from then on.
+  /// Reloads the locations from the catalog, because a heal may have moved the shard. New replicas
+  /// become available to this read.
   private Future<Boolean> stillNamed(ShardReplica copy) {
     var pending = asking;
     if (pending == null) {
@@ -161,7 +161,7 @@ final class SegmentReader {
       asking = pending;
       pending.onComplete(_ -> asking = null);
     }
-    // Without an answer nothing is known, so nothing is called missing.
+    // If the lookup fails, the shard is not reported as missing.
     return pending.map(names -> names.contains(copy.at().attemptId())).otherwise(false);
   }
 

@@ -18,9 +18,9 @@ import io.vertx.core.buffer.Buffer;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// Some blocks of one shard on their way from its origin, in order. They are not verified yet.
+/// Streams consecutive blocks of one shard from its origin. It does not verify them.
 final class ShardBlockStream {
-  /// Farther from each other than this no two stripes are read at once.
+  /// The greatest distance between stripes that are read concurrently.
   private static final int NEAR_BLOCKS = 4;
 
   private final StripeLayout striping;
@@ -37,14 +37,12 @@ final class ShardBlockStream {
   private boolean ended;
   private @Nullable KintsugiException failed;
 
-  /// The blocks `first` to `last`.
+  /// An inclusive range of blocks.
   ///
-  /// @param lastResort no other copy could give them
+  /// @param lastResort true if no other replica can supply them
   record Wanted(int first, int last, boolean lastResort) {}
 
-  /// Asks for some blocks.
-  ///
-  /// @param name of the shard on its origin
+  /// Starts reading the shard file `name`.
   ShardBlockStream(
       RuntimeEnvironment env,
       Segment segment,
@@ -83,20 +81,20 @@ final class ShardBlockStream {
       fail(
           KintsugiException.of(
               FailureCode.CORRUPT,
-              "has %d bytes, not %d".formatted(response.sizeBytes(), shardBytes)));
+              "Shard has %d bytes, expected %d".formatted(response.sizeBytes(), shardBytes)));
     }
     opened = true;
     failIfShort();
   }
 
-  /// Whether this block may be asked for here: it comes next, or soon.
+  /// Returns whether the block is buffered or will arrive soon.
   boolean covers(int block) {
     return arrived.containsKey(block)
         || (failed == null && block >= next && block <= Math.min(last, next + NEAR_BLOCKS));
   }
 
-  /// Whether nobody waits for what comes here, nor will, because the read is further on. Blocks
-  /// that came and were taken from another copy are no sign of that.
+  /// Returns whether the stream has failed or the read has moved past it. Old blocks that another
+  /// replica supplied are discarded first and do not count.
   boolean isBehind(int block) {
     arrived.headMap(block - NEAR_BLOCKS).clear();
     return failed != null || (asked.isEmpty() && firstAhead() < block - NEAR_BLOCKS);
@@ -106,7 +104,7 @@ final class ShardBlockStream {
     return arrived.isEmpty() ? next : arrived.firstKey();
   }
 
-  /// Each block once. Fails with what the origin said, CORRUPT if it sends something else.
+  /// Returns a block, at most once. Fails with the origin's error, or `CORRUPT` on a size mismatch.
   Future<byte[]> block(int block) {
     var here = arrived.remove(block);
     if (here != null) {
@@ -122,8 +120,7 @@ final class ShardBlockStream {
     return promise.future();
   }
 
-  /// Whoever asked for this block waits for it no longer; tells whether that was the last one, and
-  /// the feed has ended for it.
+  /// Cancels a block read. If it was the last pending one, closes the stream and returns true.
   boolean leave(int block) {
     boolean wasAsked = asked.remove(block) != null;
     if (!wasAsked || !asked.isEmpty()) {
@@ -137,7 +134,7 @@ final class ShardBlockStream {
     int at = 0;
     while (at < bytes.length() && failed == null) {
       if (next > last) {
-        fail(KintsugiException.of(FailureCode.CORRUPT, "more bytes came than were asked for"));
+        fail(KintsugiException.of(FailureCode.CORRUPT, "The origin sent more shard data than requested"));
         return;
       }
       int blockBytes = striping.blockBytes(next);
@@ -171,7 +168,7 @@ final class ShardBlockStream {
     }
   }
 
-  /// One block may lie here that nobody has asked for yet; no more than that is fetched ahead.
+  /// Limits read-ahead to one unrequested block.
   private void pauseIfUnwanted() {
     if (asked.isEmpty() && !arrived.isEmpty() && !paused) {
       paused = true;
@@ -191,10 +188,11 @@ final class ShardBlockStream {
     failIfShort();
   }
 
-  /// The answer tells a file that is too short from a stream that broke off, so it is waited for.
+  /// Waits for the origin's response, which distinguishes a truncated file from an interrupted
+  /// stream.
   private void failIfShort() {
     if (ended && opened && next <= last) {
-      fail(KintsugiException.of(FailureCode.UNAVAILABLE, "the shard's bytes ended too early"));
+      fail(KintsugiException.of(FailureCode.UNAVAILABLE, "The shard stream ended prematurely"));
     }
   }
 
@@ -210,6 +208,6 @@ final class ShardBlockStream {
   }
 
   void close() {
-    fail(KintsugiException.of(FailureCode.CANCELLED, "the reader needs no more"));
+    fail(KintsugiException.of(FailureCode.CANCELLED, "The shard is no longer needed"));
   }
 }

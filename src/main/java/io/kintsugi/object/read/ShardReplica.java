@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// One copy of one shard, and what this read has learned of it.
+/// The state of one shard replica during a read: its open streams and observed failures.
 final class ShardReplica {
   private final ShardLocation at;
   private final List<ShardBlockStream> feeds = new ArrayList<>();
@@ -25,7 +25,6 @@ final class ShardReplica {
     return feeds;
   }
 
-  /// Ends the feeds that are of no more use to a read that has come to this block.
   void dropBehind(int block) {
     feeds.removeIf(feed -> {
       boolean behind = feed.isBehind(block);
@@ -36,12 +35,12 @@ final class ShardReplica {
     });
   }
 
-  /// This block is waited for no longer; a feed that nobody waits for ends.
+  /// Cancels a block read and closes its stream if no other read is pending.
   void leave(int block) {
     feeds.removeIf(feed -> feed.leave(block));
   }
 
-  /// It was slow or bad once: from now on only in need.
+  /// Makes the replica a last resort after a slow or failed read.
   void suspect() {
     suspect = true;
   }
@@ -50,7 +49,6 @@ final class ShardReplica {
     return suspect;
   }
 
-  /// It cannot be read at all.
   void lose(ShardStatus evidence) {
     lost = evidence;
   }

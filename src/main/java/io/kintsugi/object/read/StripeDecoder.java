@@ -10,9 +10,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/// Makes the wanted bytes of one stripe out of blocks, after it verified every one of them.
+/// Verifies the blocks of one stripe and decodes its bytes `from` (inclusive) to `to` (exclusive).
 public record StripeDecoder(WriteId writeId, StripeLayout striping, int stripe, int from, int to) {
-  /// A block as it was read, by the index of its shard.
+  /// An unverified block and its shard index.
   public static final class Read {
     private final int index;
     private final byte[] block;
@@ -32,18 +32,18 @@ public record StripeDecoder(WriteId writeId, StripeLayout striping, int stripe, 
   }
 
   public sealed interface Outcome {
-    /// The wanted bytes, in order; the blocks that were read are lent on in them.
+    /// The requested bytes in order. The buffers take over the source blocks as leases.
     record Good(List<Buffer> pieces) implements Outcome {}
 
-    /// These blocks are not what they should be; nothing was made of any.
+    /// These blocks failed verification, so nothing was decoded.
     record Bad(List<Finding> findings) implements Outcome {}
   }
 
   public record Finding(int index, ShardBlock.Verdict verdict) {}
 
-  /// Verifies, rebuilds what was not read, and cuts out what is wanted.
+  /// Verifies the blocks, reconstructs missing data cells and extracts the range.
   ///
-  /// @param reads ascending by index: all data shards that hold a wanted byte, or any k shards
+  /// @param sourceBlocks in index order: all data shards that overlap the range, or any k shards
   public Outcome decode(List<Read> reads) {
     var findings = new ArrayList<Finding>();
     for (var read : reads) {
@@ -72,13 +72,13 @@ public record StripeDecoder(WriteId writeId, StripeLayout striping, int stripe, 
         striping.cellBytes(stripe));
   }
 
-  /// Blocks of all data shards that hold a wanted byte, by index.
+  /// Returns the blocks by shard index, including every data shard that overlaps the range.
   private byte[][] cells(List<Read> reads) {
     var geometry = striping.geometry();
     int cellBytes = striping.cellBytes(stripe);
     var shards = new byte[geometry.n()][0];
     if (geometry.k() == 1) {
-      // Every shard is a copy.
+      // With k = 1, every shard is a full replica.
       shards[0] = reads.getFirst().block();
       return shards;
     }

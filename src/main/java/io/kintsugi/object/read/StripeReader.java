@@ -24,11 +24,14 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Reads the wanted bytes of one stripe. It starts with the best shards, puts others in the place
-/// of those that fail or lie, reads others beside those that are late, and gives up when too few
-/// are left even after a while.
+/// Reads the requested bytes of one stripe, with failover and hedging.
+///
+/// The reader selects sources again whenever a block arrives, fails, is late or fails verification,
+/// and decodes as soon as all selected blocks are present. If too few shards remain, it retries the
+/// unresponsive ones before it fails.
 final class StripeReader {
-  /// When most shards dawdle, it is the house that is slow: other shards would not help.
+  /// When most reads are slow, this node is probably the bottleneck, so they are replaced only
+  /// after this multiple of the slow-read timeout.
   private static final int TIMEOUT = 4;
 
   private final RuntimeEnvironment env;
@@ -43,7 +46,7 @@ final class StripeReader {
   private final long startedNanos;
   private final Promise<List<Buffer>> done = Promise.promise();
 
-  /// As they were when this stripe was begun: what changes meanwhile is no reason to read more.
+  /// Fixed for the duration of this stripe, so that rank changes do not trigger extra reads.
   private final Map<ShardReplica, Standing> standings = new HashMap<>();
 
   private final Map<ShardReplica, Asked> asked = new LinkedHashMap<>();
@@ -51,10 +54,10 @@ final class StripeReader {
   private final Map<ShardReplica, KintsugiException> failed = new HashMap<>();
   private final Set<ShardReplica> late = new HashSet<>();
 
-  /// Late, and others are asked in their place.
+  /// Late replicas for which alternatives are preferred.
   private final Set<ShardReplica> givenUp = new HashSet<>();
 
-  /// Those of them whose place was taken by reading more.
+  /// The replaced replicas that caused an additional read.
   private final Set<ShardReplica> hedged = new HashSet<>();
 
   private RuntimeEnvironment.@Nullable Timer watch;
@@ -64,10 +67,10 @@ final class StripeReader {
   private boolean busy;
   private boolean changed;
 
-  /// @param poor its origin is read from only in need
+  /// @param poor true if the origin is a last resort
   private record Standing(OriginRank rank, boolean poor) {}
 
-  /// @param fresh no read of this copy was under way
+  /// @param openedStream true if no existing stream covered the block
   private record Asked(long nanos, boolean fresh) {}
 
   StripeReader(DataPathContext shop, SegmentReader segment, int stripe) {
@@ -90,7 +93,7 @@ final class StripeReader {
 
   private void step() {
     if (segment.isClosed()) {
-      done.tryFail(KintsugiException.of(FailureCode.CANCELLED, "the read was called off"));
+      done.tryFail(KintsugiException.of(FailureCode.CANCELLED, "The read was cancelled"));
       return;
     }
     changed = true;
@@ -167,7 +170,7 @@ final class StripeReader {
         });
   }
 
-  /// Tells how long the first block of a read took, or was waited for.
+  /// Records the latency if this was the first block of its stream.
   private void took(ShardReplica copy) {
     var since = asked.get(copy);
     if (since != null && since.fresh()) {
@@ -199,7 +202,8 @@ final class StripeReader {
     }
   }
 
-  /// Looks again when the next of those that are waited for is late, or far too late.
+  /// Schedules a check for when the next pending read becomes late or reaches the slow-read
+  /// timeout.
   private void watch() {
     if (watch != null || done.future().isComplete()) {
       return;
@@ -243,7 +247,7 @@ final class StripeReader {
     }
   }
 
-  /// What has not come by now is waited for no longer where others can stand in, unless all dawdle.
+  /// Replaces reads that exceeded the slow-read timeout, regardless of the hedging budget.
   private void replaceSlow() {
     var waiting = waiting();
     var slow =
@@ -259,7 +263,7 @@ final class StripeReader {
     }
   }
 
-  /// Turns to others; tells how many were asked for that were not on their way already.
+  /// Selects alternatives to these replicas and returns the number of newly opened streams.
   private int giveUp(List<ShardReplica> copies) {
     int before = freshlyAsked;
     givenUp.addAll(copies);
@@ -304,7 +308,7 @@ final class StripeReader {
     }
   }
 
-  /// Those that this stripe did without are read no further, unless another stripe waits for them.
+  /// Cancels slow reads that were not needed. Streams that other stripes wait for stay open.
   private void leaveLosers() {
     for (var copy : waiting()) {
       if (copy.isSuspect()) {
@@ -326,7 +330,7 @@ final class StripeReader {
     segment.damaged(copy, ShardStatus.CORRUPT, "block %d: %s".formatted(stripe, finding.verdict()));
   }
 
-  /// Too few are left: after a while those may answer that did not, if it is not for damage.
+  /// Handles a shortage of shards. Retries if unresponsive origins could make up the difference.
   private void lost(Map<String, ShardReplica> usable) {
     var sound = usable.values().stream().map(copy -> copy.at().index()).collect(Collectors.toSet());
     var silent =
@@ -356,19 +360,19 @@ final class StripeReader {
     done.tryFail(
         new KintsugiException(
             mayReturn ? FailureCode.UNAVAILABLE : FailureCode.CORRUPT,
-            "%d shards are needed; %d are good, %d do not answer %s"
+            "Cannot read stripe: %d shards required, %d intact, %d unreachable %s"
                 .formatted(k, sound.size(), unreachable, reasons),
             details));
   }
 
-  /// A copy that is not lost for good did not answer.
+  /// Returns whether the read failed without evidence of damage.
   private static boolean isSilent(ShardReplica copy, KintsugiException failure) {
     var lost = copy.lost();
     boolean damaged = lost != null && lost.isDamage();
     return !damaged && !failure.is(FailureCode.CORRUPT);
   }
 
-  /// There is no other source, so those are asked again that did not answer.
+  /// Requests the unresponsive replicas again.
   private void retry() {
     resting = false;
     var silent =

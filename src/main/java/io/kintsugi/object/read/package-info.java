@@ -1,4 +1,4 @@
-/// Describe this package.
+/// The read path: source selection, hedged reads, block verification and decoding.
 @NullMarked
 package io.kintsugi.object.read;
 

@@ -8,8 +8,8 @@ import io.vertx.core.Future;
 import java.util.HashMap;
 import java.util.Map;
 
-/// How each bucket wants its objects kept, as of a moment ago. A stale answer does no harm: the
-/// commit looks at the bucket itself.
+/// Caches bucket settings for one second. Stale entries are safe, because the commit checks the
+/// bucket again.
 public final class BucketConfigCache {
   private static final long FRESH_NANOS = 1_000_000_000;
   private static final int CACHED_MAX = 1_000;

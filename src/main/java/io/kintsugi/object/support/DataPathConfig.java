@@ -2,15 +2,15 @@ package io.kintsugi.object.support;
 
 import io.kintsugi.format.ErasureGeometry;
 
-/// The numbers of the data path.
+/// Size limits and timeouts of the object data path.
 ///
-/// @param segmentBytesMax where an object is cut into a further segment
-/// @param stallMillis a shard stream without credit for this long is slow
-/// @param stallFailMillis the longest wait for a shard stream that cannot be spared
-/// @param stragglerMillis the least that a shard gets to land once enough have
-/// @param slowReadMillis a block that has not come after this long is looked for elsewhere
-/// @param packedBytesMax segments up to this size share files; negative: none does
-/// @param commitMillis how long a commit without an answer is asked for again
+/// @param maxSegmentBytes the size at which objects are split into segments
+/// @param stallMillis how long a shard stream may lack credit before it can be dropped
+/// @param stallFailMillis how long a required shard stream may stall before the write fails
+/// @param stragglerMillis the minimum wait for the remaining shards once the quorum is durable
+/// @param slowReadMillis how long to wait for a block before reading another shard
+/// @param maxPackedBytes the largest segment that is stored in packs; negative disables packs
+/// @param commitMillis how long a commit with an unknown outcome is retried
 public record DataPathConfig(
     long segmentBytesMax,
     long stallMillis,
@@ -23,7 +23,6 @@ public record DataPathConfig(
       new DataPathConfig(
           4L << 30, 2_000, 30_000, 200, 1_000, ErasureGeometry.SMALL_SEGMENT_BYTES, 30_000);
 
-  /// The same, but every shard is a file of its own.
   public DataPathConfig withoutPacks() {
     return new DataPathConfig(
         segmentBytesMax,

@@ -7,7 +7,7 @@ import io.kintsugi.object.read.HedgedReadController;
 import io.kintsugi.object.write.PackPlacementCache;
 import io.kintsugi.object.write.PackWriteBatcher;
 
-/// What all readers and writers of one verticle instance share.
+/// The configuration, caches and limiters shared by all reads and writes of one verticle instance.
 public record DataPathContext(
     RuntimeEnvironment env,
     DataPathConfig settings,

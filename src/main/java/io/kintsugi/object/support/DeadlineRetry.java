@@ -9,14 +9,15 @@ import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
-/// Asks the same question again while its outcome is unknown.
+/// Retries an idempotent request with exponential backoff until its outcome is known or a deadline
+/// passes.
 public final class DeadlineRetry {
   private static final Duration PAUSE_FIRST = Duration.ofMillis(100);
   private static final Duration PAUSE_MAX = Duration.ofSeconds(2);
 
   private DeadlineRetry() {}
 
-  /// True if the answerer may or may not have done what it was asked for.
+  /// Returns whether the request may have taken effect despite this failure.
   public static boolean isUnknown(KintsugiException failure) {
     return failure.is(FailureCode.TIMEOUT) || failure.is(FailureCode.UNAVAILABLE);
   }
@@ -26,7 +27,7 @@ public final class DeadlineRetry {
     return whileUnknown(env, totalMillis, () -> true, request);
   }
 
-  /// @param awaited whether anybody wants to know; nothing is asked again when nobody does
+  /// @param callerWaiting retries stop when this returns false
   public static <A> Future<A> whileUnknown(
       RuntimeEnvironment env,
       long totalMillis,

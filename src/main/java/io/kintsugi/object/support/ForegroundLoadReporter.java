@@ -9,16 +9,16 @@ import java.util.Arrays;
 import java.util.function.Function;
 import java.util.function.Predicate;
 
-/// How long those wait who want something of this instance: told to everybody once a second, while
-/// there are any, and at once when the first one comes.
+/// Publishes the latency of client requests so that background work can yield. It reports as soon
+/// as the instance becomes active, then every second until it is idle.
 public final class ForegroundLoadReporter {
-  /// A body that comes so fast that its time is not its sender's.
+  /// Larger uploads are not timed, because their duration depends on the client.
   public static final long SHORT_BYTES = 1 << 20;
 
   private static final Duration PERIOD = Duration.ofSeconds(1);
   private static final double NANOS_PER_MILLI = 1e6;
 
-  /// Beyond that a second's later operations replace its earlier ones.
+  /// Further samples within one period overwrite the oldest.
   private static final int SAMPLES_MAX = 4_096;
 
   private final RuntimeEnvironment env;
@@ -37,10 +37,7 @@ public final class ForegroundLoadReporter {
     env.every(PERIOD, this::report);
   }
 
-  /// The same work, with its time taken.
-  ///
-  /// @param counts whether its time says something about this side: that of a long body is the
-  ///   sender's
+  /// Wraps a handler to count its in-flight requests and time those that match `isTimed`.
   public <Q, A> Function<Q, Future<A>> timing(Function<Q, Future<A>> work, Predicate<Q> counts) {
     return request -> {
       long beganNanos = env.nanos();

@@ -10,14 +10,15 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Map;
 
-/// The memory that streams of this instance may hold together. Who finds no room waits a little,
-/// first come first served, and is then sent away: a slow answer to all is worse than a late one to
-/// some. Who needs little passes by those who wait for much, and some room is kept for him: a few
-/// dozen clients that take long objects slowly hold all the rest.
+/// Limits the total memory of concurrent transfers.
+///
+/// Requests that do not fit wait briefly in FIFO order and are then rejected, which sheds load
+/// instead of slowing every client. Small requests have a reserve and may bypass the queue, so that
+/// slow transfers of large objects cannot starve them.
 public final class MemoryLimiter {
   private static final Duration WAIT_MAX = Duration.ofSeconds(2);
 
-  /// Who needs no more than this part of all needs little.
+  /// A request is small if it needs at most 1/64 of the budget.
   private static final int LITTLE = 64;
 
   private static final int KEPT = 16;
@@ -35,7 +36,7 @@ public final class MemoryLimiter {
     this.budgetBytes = budgetBytes;
   }
 
-  /// The right to hold so many bytes, until it is given back.
+  /// A memory reservation. Releasing it is idempotent.
   public final class Permit {
     private final long costBytes;
     private boolean released;
@@ -57,7 +58,7 @@ public final class MemoryLimiter {
   }
 
   public Future<Permit> enter(long wantedBytes) {
-    // What would never fit enters alone.
+    // Cap oversized requests so that they can run alone.
     long costBytes = Math.min(wantedBytes, budgetBytes - budgetBytes / KEPT);
     if (fits(costBytes) && (queue.isEmpty() || mayPass(costBytes))) {
       return Future.succeededFuture(new Permit(costBytes));
@@ -79,11 +80,11 @@ public final class MemoryLimiter {
   private static KintsugiException slowDown() {
     return new KintsugiException(
         FailureCode.UNAVAILABLE,
-        "too many bytes are on their way; slow down",
+        "The memory budget for transfers is exhausted. Reduce the request rate.",
         Map.of("what", "slow-down"));
   }
 
-  /// Past those who wait for much only what is kept for little ones is given.
+  /// Small requests bypass the queue only up to the reserve, so that large ones are not starved.
   private boolean mayPass(long costBytes) {
     return isLittle(costBytes) && littleBytes + costBytes <= budgetBytes / KEPT;
   }
@@ -110,7 +111,7 @@ public final class MemoryLimiter {
         passed = true;
       }
     }
-    // Whoever is let in may leave, or ask for more, at once.
+    // Complete after the loop, because callbacks may re-enter acquire or release.
     admitted.forEach(Runnable::run);
   }
 

@@ -4,9 +4,9 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.util.concurrent.Callable;
 
-/// Work off the event loop, one piece after the other, in the order it was given.
+/// Runs CPU-bound tasks off the event loop, one at a time in submission order.
 public final class OrderedComputeQueue {
-  /// Work on fewer bytes is done at once: going to another thread and back would take longer.
+  /// Smaller tasks run inline, because switching threads would cost more than the task.
   public static final int SMALL_BYTES = 16 * 1024;
 
   private final RuntimeEnvironment env;
@@ -25,7 +25,7 @@ public final class OrderedComputeQueue {
     return result;
   }
 
-  /// Runs one piece now or on another core, by its size.
+  /// Runs one task without ordering, inline or on the compute pool depending on its size.
   public static <T> Future<T> run(RuntimeEnvironment env, int bytes, Callable<T> work) {
     return bytes <= SMALL_BYTES ? atOnce(work) : env.compute(work);
   }

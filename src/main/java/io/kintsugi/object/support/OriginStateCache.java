@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The origins as they were last heard of: a hint for choosing well, never a reason to believe
-/// bytes or to call them damaged.
+/// Caches the last known state of each origin. The state guides source selection, but is never
+/// evidence that data is intact or damaged.
 public final class OriginStateCache {
   private static final Logger LOG = LoggerFactory.getLogger(OriginStateCache.class);
   private static final long FRESH_NANOS = 10_000_000_000L;
@@ -30,7 +30,7 @@ public final class OriginStateCache {
     env.bus().subscribe(OriginContract.ORIGIN_CHANGED, state -> states.put(state.id(), state));
   }
 
-  /// Done when something is known, or cannot be known now.
+  /// Waits for the initial load, then refreshes in the background. Never fails.
   public Future<Void> ready() {
     if (!listed) {
       return refresh();
@@ -50,7 +50,7 @@ public final class OriginStateCache {
           states.clear();
           response.origins().forEach(state -> states.put(state.id(), state));
         })
-        .onFailure(cause -> LOG.debug("origins are not listed now: {}", cause.getMessage()))
+        .onFailure(cause -> LOG.debug("Failed to refresh origin states error={}", cause.getMessage()))
         .otherwiseEmpty()
         .mapEmpty();
   }
@@ -63,7 +63,6 @@ public final class OriginStateCache {
     return states.get(originId);
   }
 
-  /// Whether the row names what the origin held before it was replaced.
   public boolean isGone(ShardLocation location) {
     var state = states.get(location.originId());
     return state != null

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Configuration, caches and load reporting shared by the read and write paths.
 @NullMarked
 package io.kintsugi.object.support;
 

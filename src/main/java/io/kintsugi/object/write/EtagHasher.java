@@ -8,8 +8,8 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 
-/// The running MD5 of a body, over all its segments: it is the object's ETag. It runs beside the
-/// coding, because it alone takes as long as all of that.
+/// Computes the MD5 ETag of a body across its segments. It runs in parallel with erasure coding,
+/// which takes about as long.
 public final class EtagHasher {
   private final OrderedComputeQueue chain;
   private final MessageDigest md5 = newMd5();
@@ -18,7 +18,7 @@ public final class EtagHasher {
     chain = new OrderedComputeQueue(env);
   }
 
-  /// Adds the data of a stripe, whose data cells must be full.
+  /// Hashes the data cells of a completely filled stripe.
   Future<Void> add(StripeLayout striping, StripeBuffer stripe) {
     return chain.then(
         striping.stripeBytes(stripe.number()),
@@ -33,7 +33,7 @@ public final class EtagHasher {
         });
   }
 
-  /// Adds bytes that nobody changes any more.
+  /// Hashes an array, which must not be modified afterwards.
   Future<Void> add(byte[] bytes) {
     return chain.then(
         bytes.length,
@@ -43,7 +43,7 @@ public final class EtagHasher {
         });
   }
 
-  /// Ends the sum: 32 lower-case hexadecimal digits.
+  /// Returns the MD5 as 32 lower-case hex digits.
   public Future<String> finish() {
     return chain.then(0, () -> HexFormat.of().formatHex(md5.digest()));
   }
@@ -52,7 +52,7 @@ public final class EtagHasher {
     try {
       return MessageDigest.getInstance("MD5");
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("this JDK has no MD5", e);
+      throw new IllegalStateException("MD5 is not available in this JDK", e);
     }
   }
 }

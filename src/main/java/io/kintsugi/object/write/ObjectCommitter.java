@@ -23,8 +23,7 @@ import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The last step of a write: what lies on the origins becomes visible, or the caller is told why
-/// not.
+/// Commits written segments to the catalog, which makes an object or part visible.
 public final class ObjectCommitter {
   private static final Logger LOG = LoggerFactory.getLogger(ObjectCommitter.class);
   private static final long ASK_MILLIS_MAX = 10_000;
@@ -35,7 +34,6 @@ public final class ObjectCommitter {
     this.shop = shop;
   }
 
-  /// @param awaited whether anybody still waits for the answer
   public Future<Stored> commitObject(
       WriteJob job,
       ObjectDataWriter.Written written,
@@ -69,13 +67,12 @@ public final class ObjectCommitter {
             new Stored(committed.versionId(), committed.info(), committed.publicId(), null));
   }
 
-  /// @param awaited whether anybody still waits for the answer
   public Future<PartStored> commitPart(
       WriteJob job,
       ObjectDataWriter.Written written,
       WriteSession.Hold hold,
       BooleanSupplier awaited) {
-    var upload = Objects.requireNonNull(job.upload(), "only a part is committed to an upload");
+    var upload = Objects.requireNonNull(job.upload(), "A part commit requires an upload");
     var request =
         new CommitPart(
             hold.session().sessionId(),
@@ -98,9 +95,9 @@ public final class ObjectCommitter {
         .map(part -> new PartStored(part.etag(), part.sizeBytes()));
   }
 
-  /// Commits are idempotent by write id, so the same one is asked for until its outcome is known.
-  /// If that takes too long, nothing is undone: it may have happened. Its session then takes no new
-  /// writes, and its low water never passes this one.
+  /// Commits are idempotent by write id, so they are retried until the outcome is known. After the
+  /// deadline nothing is rolled back, because the commit may have succeeded. The session is retired
+  /// instead, and its low-water mark never passes this write.
   private <A> Future<A> settle(
       WriteJob job, WriteSession.Hold hold, BooleanSupplier awaited, Supplier<Future<A>> commit) {
     CrashPoint.WRITE_LANDED.pass();
@@ -118,18 +115,18 @@ public final class ObjectCommitter {
                 .addKeyValue("bucket", job.bucket())
                 .addKeyValue("object", job.key())
                 .addKeyValue("code", failure.code())
-                .log("commit write={} outcome=unknown: {}", hold.first(), failure.text());
+                .log("Commit outcome unknown write={} error={}", hold.first(), failure.text());
             shop.sessions().retire(session);
             return Future.failedFuture(
                 KintsugiException.of(
-                    FailureCode.TIMEOUT, "it is not known whether the write took effect"));
+                    FailureCode.TIMEOUT, "The commit timed out; the write may or may not have taken effect"));
           }
           hold.release();
           if ("session".equals(failure.detail("what"))) {
             shop.sessions().lose(session, failure.text());
             return Future.failedFuture(
                 KintsugiException.of(
-                    FailureCode.UNAVAILABLE, "the right to write was lost", "what", "session"));
+                    FailureCode.UNAVAILABLE, "The write session expired. Retry the request.", "what", "session"));
           }
           return Future.failedFuture(failure);
         })
@@ -139,9 +136,9 @@ public final class ObjectCommitter {
         });
   }
 
-  /// Who sent it may have written the key anew since: it must not come to stand behind that.
+  /// An abandoned write must not commit, because its client may have written the key again.
   public static KintsugiException forsaken() {
-    return KintsugiException.of(FailureCode.CANCELLED, "nobody waits for the write any more");
+    return KintsugiException.of(FailureCode.CANCELLED, "The client abandoned the write");
   }
 
   private long askMillis() {

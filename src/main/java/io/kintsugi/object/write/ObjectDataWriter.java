@@ -24,8 +24,8 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Writes the bytes of one object or part, one segment after the other. It makes nothing visible:
-/// that is the commit's, with what [#finish] gives.
+/// Writes the data of one object or part, segment by segment. The data stays invisible until the
+/// result of [#finish] is committed.
 public final class ObjectDataWriter {
   private final DataPathContext shop;
   private final WriteJob job;
@@ -39,11 +39,8 @@ public final class ObjectDataWriter {
   private long offset;
   private long takenBytes;
 
-  /// What was written.
-  ///
-  /// @param etag MD5 of all bytes, hex
+  /// The written segments and the hex MD5 of all their data.
   public record Written(String versionId, String etag, List<Segment> segments) {
-    /// How many segments lack a shard.
     int incomplete() {
       return (int)
           segments.stream()
@@ -52,9 +49,7 @@ public final class ObjectDataWriter {
     }
   }
 
-  /// A writer of one object or part.
-  ///
-  /// @param hold of a session; its id becomes the write id of the first segment
+  /// @param reservation supplies the version id, which is also the write id of the first segment
   ObjectDataWriter(DataPathContext shop, WriteJob job, Bucket bucket, WriteSession.Hold hold) {
     this.shop = shop;
     this.job = job;
@@ -64,7 +59,7 @@ public final class ObjectDataWriter {
     sum = new EtagHasher(shop.env());
   }
 
-  /// Done when the first bytes may come.
+  /// Completes when the first segment is ready for data.
   Future<Void> open() {
     return openSegment(versionId);
   }
@@ -117,7 +112,8 @@ public final class ObjectDataWriter {
     }
   }
 
-  /// A small segment gets its places when its bytes are there: then others can share them.
+  /// Small segments are placed only when they are complete, so that concurrent writes can share
+  /// origins.
   private Future<Void> openSmall(WriteId writeId, long sizeBytes, ErasureGeometry geometry) {
     try {
       requireSession();
@@ -132,7 +128,6 @@ public final class ObjectDataWriter {
     }
   }
 
-  /// The same for the same piece of the same key, whoever writes it and when.
   private long keySpread() {
     var upload = job.upload();
     int number = segments.size() + (upload == null ? 0 : upload.part());
@@ -153,11 +148,11 @@ public final class ObjectDataWriter {
         geometry);
   }
 
-  /// Done when more bytes may come. No further call before that.
+  /// Writes data. The caller must wait for the returned future before writing more.
   public Future<Void> write(Buffer bytes) {
     takenBytes += bytes.length();
     if (takenBytes > job.sizeBytes()) {
-      return Future.failedFuture(wrongSize("more bytes came than were announced"));
+      return Future.failedFuture(wrongSize("The body is longer than its declared size"));
     }
     if (!session.isGood(shop.env().nanos())) {
       return Future.failedFuture(sessionLost());
@@ -187,14 +182,14 @@ public final class ObjectDataWriter {
         });
   }
 
-  /// Seals what was written, if it is exactly as much as was announced.
+  /// Checks the declared size and seals the last segment.
   Future<Written> finish() {
     var current = segment;
     if (failed != null || current == null) {
       return Future.failedFuture(failed != null ? failed : notOpen());
     }
     if (takenBytes != job.sizeBytes()) {
-      return Future.failedFuture(wrongSize("fewer bytes came than were announced"));
+      return Future.failedFuture(wrongSize("The body is shorter than its declared size"));
     }
     return sum.finish().compose(md5 -> finish(current, md5));
   }
@@ -209,7 +204,7 @@ public final class ObjectDataWriter {
         });
   }
 
-  /// Gives up: what lies on origins has no row and is garbage.
+  /// Aborts the write. Shards that were already written become orphans for the garbage collector.
   void abort(KintsugiException reason) {
     if (failed == null) {
       failed = reason;
@@ -230,7 +225,7 @@ public final class ObjectDataWriter {
 
   private static KintsugiException sessionLost() {
     return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "the right to write was lost", "what", "session");
+        FailureCode.UNAVAILABLE, "The write session expired. Retry the request.", "what", "session");
   }
 
   private static KintsugiException wrongSize(String text) {
@@ -238,6 +233,6 @@ public final class ObjectDataWriter {
   }
 
   private static KintsugiException notOpen() {
-    return KintsugiException.of(FailureCode.INTERNAL_ERROR, "nothing was opened to write to");
+    return KintsugiException.of(FailureCode.INTERNAL_ERROR, "No segment is open for writing");
   }
 }

@@ -9,18 +9,17 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/// Where small segments go for the moment: those that come within it go to the same origins, so
-/// that they share flushes. The moments are those of the clock, so that all instances move on
-/// together.
+/// Sends the small segments of each time window to the same origins, so that they share flushes.
+/// Windows follow the wall clock, so all instances switch origins together.
 public final class PackPlacementCache {
   private static final long MOMENT_MILLIS = 250;
 
-  /// No more goes to the same origins in one moment, from here.
+  /// The bytes that this instance sends to one placement before it requests another.
   private static final long MOMENT_BYTES_MAX = 4 << 20;
 
   private static final int KINDS_MAX = 100;
 
-  /// How long an origin that failed a write is passed over.
+  /// How long an origin is avoided after a failed write.
   private static final long SHUN_NANOS = 2_000_000_000;
 
   private final RuntimeEnvironment env;
@@ -46,7 +45,7 @@ public final class PackPlacementCache {
     env.bus().subscribe(OriginContract.ORIGIN_CHANGED, _ -> held.clear());
   }
 
-  /// Where so many shards may go now; fewer origins if fewer can be written.
+  /// Returns `count` origins, or fewer if not enough are writable.
   Future<Placement> take(String strategy, int count, long shardBytes) {
     var kind = new Kind(strategy, count);
     long moment = env.clock().instant().toEpochMilli() / MOMENT_MILLIS;
@@ -61,12 +60,11 @@ public final class PackPlacementCache {
     return Future.succeededFuture(here.placement);
   }
 
-  /// The places of one segment that goes by its key, and shares them with nobody for that reason.
+  /// Bypasses the cache, because the placement depends on the object key.
   Future<Placement> takeByKey(String strategy, int count, long keySpread) {
     return ask(new Kind(strategy, count), keySpread);
   }
 
-  /// Passes an origin over for a while.
   void shun(String originId) {
     shunnedNanos.put(originId, env.nanos() + SHUN_NANOS);
     held.values()
@@ -102,7 +100,7 @@ public final class PackPlacementCache {
     return env.bus()
         .request(
             OriginContract.PLACE,
-            // Many small ones share the room; each by itself is as small as they come.
+            // Request capacity for the entire window, but classify the object as minimal in size.
             new Place(kind.count(), avoid, kind.strategy(), MOMENT_BYTES_MAX, spread, 0L, null));
   }
 

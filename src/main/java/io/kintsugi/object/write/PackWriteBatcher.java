@@ -17,14 +17,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/// Gathers the small shards of all writes under way, so that one question and one flush of an
-/// origin serve many. One question at a time is with each origin; what comes meanwhile goes into
-/// the next.
+/// Batches the small shards of concurrent writes so that they share one request and one flush. It
+/// keeps one request in flight per origin and queues new shards for the next.
 public final class PackWriteBatcher {
   private static final int REQUEST_BYTES_MAX = 4 << 20;
   private static final int REQUEST_RECORDS_MAX = 512;
 
-  /// The longest that a question waits for company.
   private static final long LINGER_NANOS_MAX = 12_000_000;
 
   private static final long LINGER_NANOS_EACH = 2_000_000;
@@ -33,10 +31,10 @@ public final class PackWriteBatcher {
   private final PackPlacementCache places;
   private final Map<OriginRef, Lane> lanes = new HashMap<>();
 
-  /// Small writes that are under way, from their first byte to their commit.
+  /// The number of small writes between their start and their commit.
   private int underWay;
 
-  /// As many were under way lately.
+  /// A decaying peak of `activeWrites`, which predicts the batch size.
   private int expected;
 
   public PackWriteBatcher(RuntimeEnvironment env, PackPlacementCache places) {
@@ -44,7 +42,6 @@ public final class PackWriteBatcher {
     this.places = places;
   }
 
-  /// A small write begins: it is company to be expected until it ends.
   void begun() {
     underWay++;
     expected = Math.max(expected, underWay);
@@ -59,7 +56,7 @@ public final class PackWriteBatcher {
     lanes.computeIfAbsent(to, Lane::new).add(shard);
   }
 
-  /// What goes to one life of one origin. It bears nothing but memory of writes that are admitted.
+  /// The queue for one origin incarnation. Its size is bounded by the memory permits of the writes.
   private final class Lane {
     private final OriginRef origin;
     private final ArrayDeque<PackedShardSender> waiting = new ArrayDeque<>();
@@ -77,9 +74,9 @@ public final class PackWriteBatcher {
       advance();
     }
 
-    /// Waits for a good half of those who write now: the others are being committed. A lone write
-    /// waits for nobody. Who is expected may have stalled, so it waits half a flush, and longer
-    /// only where that has just brought many together.
+    /// Flushes once 5/8 of the expected writes are queued, since the rest are usually committing. A
+    /// single write is sent immediately. Expected writers may have stalled, so the wait is limited
+    /// to half the last flush latency, plus an allowance if the last batch was large.
     private void advance() {
       if (asking || waiting.isEmpty()) {
         return;
@@ -108,7 +105,7 @@ public final class PackWriteBatcher {
         }
         waiting.remove();
       }
-      // A crowd that has gone is forgotten by and by.
+      // Decay the estimate when concurrency drops.
       expected = Math.max(underWay, expected - Math.ceilDiv(expected, 8));
       if (records.isEmpty()) {
         lanes.remove(origin, this);
@@ -138,7 +135,7 @@ public final class PackWriteBatcher {
       if (written.size() != sent.size()) {
         lose(
             sent,
-            KintsugiException.of(FailureCode.INTERNAL_ERROR, "the origin answered something else"));
+            KintsugiException.of(FailureCode.INTERNAL_ERROR, "The origin returned the wrong number of record results"));
         return;
       }
       for (int i = 0; i < sent.size(); i++) {
@@ -149,7 +146,7 @@ public final class PackWriteBatcher {
       }
     }
 
-    /// Whether they lie there is not known, so they count as not landed.
+    /// The records may have been written, but without confirmation they do not count as durable.
     private void lose(List<PackedShardSender> sent, KintsugiException reason) {
       places.shun(origin.originId());
       sent.forEach(shard -> shard.drop(reason));

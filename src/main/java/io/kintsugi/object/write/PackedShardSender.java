@@ -9,7 +9,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import org.jspecify.annotations.Nullable;
 
-/// One small shard on its way to one origin, where it shares a file with others.
+/// Tracks the write of one small shard that [PackWriteBatcher] sends to a pack.
 final class PackedShardSender implements WriteQuorumTracker.Shard {
   private final RuntimeEnvironment env;
   private final ShardLocation place;
@@ -21,10 +21,7 @@ final class PackedShardSender implements WriteQuorumTracker.Shard {
   private boolean landed;
   private @Nullable KintsugiException gone;
 
-  /// A shard that waits to be sent.
-  ///
-  /// @param place where it goes, as the catalog will be told
-  /// @param changed called when it has landed or is gone
+  /// @param onStateChanged called when the shard becomes durable or fails
   PackedShardSender(
       RuntimeEnvironment env, ShardLocation place, ShardRecord record, Runnable changed) {
     this.env = env;
@@ -34,12 +31,11 @@ final class PackedShardSender implements WriteQuorumTracker.Shard {
     begunNanos = env.nanos();
   }
 
-  /// What is to be sent; null once nobody waits for it any more.
+  /// Returns the record to send, or null once the write has completed or was dropped.
   @Nullable ShardRecord record() {
     return record;
   }
 
-  /// What the origin said of it.
   void written(RecordWritten response) {
     var code = response.failedCode();
     if (code != null) {

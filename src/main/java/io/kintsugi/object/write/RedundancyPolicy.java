@@ -4,7 +4,7 @@ import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.core.Pure;
 import io.kintsugi.format.ErasureGeometry;
 
-/// How a bucket's objects are kept, as its strategy and its layout come to.
+/// Derives the erasure geometry of a segment from its bucket's placement strategy and layout.
 @Pure
 public record RedundancyPolicy(Bucket bucket) {
   private static final String REPLICATED = "Replicated";
@@ -14,17 +14,16 @@ public record RedundancyPolicy(Bucket bucket) {
     return new RedundancyPolicy(bucket);
   }
 
-  /// Whether every origin is to have a whole copy, whatever the layout.
+  /// Returns whether every origin stores a full replica, regardless of the layout.
   boolean isEverywhere() {
     return bucket.strategy().equals(REPLICATED);
   }
 
-  /// Whether the key says where something lies.
   public boolean isByKey() {
     return bucket.strategy().equals(BY_KEY);
   }
 
-  /// The widest geometry that a segment of this size may get.
+  /// Returns the widest geometry for a segment of this size.
   public ErasureGeometry geometry(long sizeBytes) {
     return isEverywhere()
         ? new ErasureGeometry(1, ErasureGeometry.MAX_M)

@@ -6,19 +6,17 @@ import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import org.jspecify.annotations.Nullable;
 
-/// A segment that still takes bytes.
+/// Accepts the data of one segment and writes its shards.
 public interface SegmentSink {
-  /// Takes bytes up to the end of the segment.
-  ///
-  /// @return how many were taken
+  /// Consumes bytes up to the end of the segment and returns their number.
   int take(Buffer bytes, int from);
 
-  /// Done when more bytes may come.
+  /// Completes when more data may be appended.
   Future<Void> ready();
 
-  /// Seals the segment once all of its bytes have come. Done when enough shards are flushed.
+  /// Seals the fully appended segment. Completes when a quorum of shards is durable.
   Future<Segment> finish(@Nullable String etag, @Nullable String partMd5);
 
-  /// Gives up: what lies on origins has no row and is garbage.
+  /// Aborts the write. Shards that were already written become orphans for the garbage collector.
   void abort(KintsugiException reason);
 }

@@ -12,7 +12,7 @@ import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import org.jspecify.annotations.Nullable;
 
-/// One shard on its way to one origin. It ends as landed, flushed there, or as gone.
+/// Streams one shard to its origin and tracks whether it became durable or failed.
 final class ShardSender implements WriteQuorumTracker.Shard {
   private final RuntimeEnvironment env;
   private final ShardLocation place;
@@ -26,10 +26,9 @@ final class ShardSender implements WriteQuorumTracker.Shard {
   private boolean landed;
   private @Nullable KintsugiException gone;
 
-  /// Begins to offer the shard to its origin.
+  /// Starts the write request.
   ///
-  /// @param place where the shard goes, as the catalog will be told
-  /// @param changed called when the shard has landed or is gone
+  /// @param onStateChanged called when the shard becomes durable or fails
   ShardSender(
       RuntimeEnvironment env, ShardLocation place, String name, long sizeBytes, Runnable changed) {
     this.env = env;
@@ -49,7 +48,7 @@ final class ShardSender implements WriteQuorumTracker.Shard {
       return;
     }
     if (endedNanos == 0 || response.sizeBytes() != sizeBytes) {
-      drop(KintsugiException.of(FailureCode.INTERNAL_ERROR, "the origin flushed something else"));
+      drop(KintsugiException.of(FailureCode.INTERNAL_ERROR, "The origin confirmed the shard prematurely or with the wrong size"));
       return;
     }
     landed = true;
@@ -57,7 +56,7 @@ final class ShardSender implements WriteQuorumTracker.Shard {
     changed.run();
   }
 
-  /// Done when the bytes are on their way, or need not go any more. Never fails.
+  /// Completes when the data is sent or the shard is dropped. Never fails.
   Future<Void> send(Buffer bytes) {
     if (!isOpen()) {
       return Future.succeededFuture();
@@ -79,7 +78,7 @@ final class ShardSender implements WriteQuorumTracker.Shard {
   void end() {
     if (isOpen()) {
       endedNanos = env.nanos();
-      // What becomes of it is told by the answer.
+      // The response to the write request reports the outcome.
       sink.end();
     }
   }

@@ -13,8 +13,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.IntFunction;
 
-/// The shards of one segment on their way, each in a stream of its own. One that takes no bytes is
-/// given up while that can be afforded.
+/// Streams all shards of a segment in parallel. Stalled shards are dropped as long as the quorum
+/// can still be reached.
 final class ShardSenderGroup {
   private static final Duration WATCH_PERIOD = Duration.ofMillis(250);
 
@@ -24,10 +24,8 @@ final class ShardSenderGroup {
   private final List<ShardSender> senders = new ArrayList<>();
   private final WriteQuorumTracker landing;
 
-  /// What it takes to begin the shard of one index.
   record Lane(ShardLocation place, String name, long sizeBytes) {}
 
-  /// @param needed so many shards must be flushed
   ShardSenderGroup(
       RuntimeEnvironment env,
       DataPathConfig settings,
@@ -48,7 +46,7 @@ final class ShardSenderGroup {
     landing.outcome().onComplete(_ -> watch.cancel());
   }
 
-  /// Done when every shard took its bytes, or is gone; failed when too many are gone.
+  /// Completes when every shard has accepted its data or failed. Fails if the quorum is lost.
   Future<Void> send(IntFunction<Buffer> bytesOf) {
     var sent = new ArrayList<Future<Void>>();
     for (int index = 0; index < senders.size(); index++) {
@@ -59,14 +57,14 @@ final class ShardSenderGroup {
             landing.outcome().failed() ? landing.outcome().mapEmpty() : Future.succeededFuture());
   }
 
-  /// Ends all shards. Done when enough of them are flushed.
+  /// Ends all streams and waits for the quorum.
   Future<List<ShardLocation>> finish() {
     senders.forEach(ShardSender::end);
     landing.sent();
     return landing.outcome();
   }
 
-  /// Fails as soon as too many shards are gone; done when enough are flushed.
+  /// Completes when a quorum of shards is durable, or fails as soon as that is impossible.
   Future<List<ShardLocation>> outcome() {
     return landing.outcome();
   }
@@ -95,12 +93,12 @@ final class ShardSenderGroup {
             spare,
             settings.stallMillis() * 1_000_000,
             settings.stallFailMillis() * 1_000_000);
-    var slow = KintsugiException.of(FailureCode.TIMEOUT, "takes no more bytes");
+    var slow = KintsugiException.of(FailureCode.TIMEOUT, "The shard write stalled");
     switch (stall) {
       case KEEP -> {}
       case DROP -> senders.get(index).drop(slow);
       case FAIL ->
-          abort(KintsugiException.of(FailureCode.UNAVAILABLE, "an origin takes no more bytes"));
+          abort(KintsugiException.of(FailureCode.UNAVAILABLE, "The write stalled on an origin that is required for the quorum"));
     }
   }
 

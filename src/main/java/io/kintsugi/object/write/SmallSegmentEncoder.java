@@ -12,8 +12,8 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// The shards of a small segment: copies but for their heads, each in one piece as it lies in a
-/// pack, which is header, block and footer.
+/// Encodes the replicas of a small segment as pack records of header, block and footer. The
+/// replicas differ only in their shard and block headers.
 @Pure
 final class SmallSegmentEncoder {
   private final List<byte[]> pieces;
@@ -26,10 +26,10 @@ final class SmallSegmentEncoder {
     this.shardSha256 = shardSha256;
   }
 
-  /// Makes all of them.
+  /// Encodes all replicas.
   ///
-  /// @param first the header of shard 0 of the draft
-  /// @param body as many bytes as the draft says, at most one block
+  /// @param firstHeader the header of shard 0
+  /// @param body the entire segment, at most one block
   static SmallSegmentEncoder encode(
       PartialManifest draft,
       ShardHeader first,
@@ -74,7 +74,7 @@ final class SmallSegmentEncoder {
     return footerSha256;
   }
 
-  /// Of each shard's header and block, hex, by index.
+  /// Returns the hex digest of each shard's header and block, by index.
   List<String> shardSha256() {
     return shardSha256;
   }

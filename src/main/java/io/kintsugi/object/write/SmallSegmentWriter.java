@@ -27,9 +27,8 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Writes one small segment. Nothing goes anywhere before its last byte has come and everything
-/// that was said of it held; then each copy goes out in one piece, together with those of other
-/// writes.
+/// Writes a small segment to packs. The data is buffered until the body is complete and verified,
+/// and each replica is then sent in a batch with those of other writes.
 public final class SmallSegmentWriter implements SegmentSink {
   private final DataPathContext shop;
   private final PartialManifest widest;
@@ -45,18 +44,18 @@ public final class SmallSegmentWriter implements SegmentSink {
   private @Nullable WriteQuorumTracker landing;
   private @Nullable KintsugiException failed;
 
-  /// The copies as they are sent, however often: those of one write are never of two layouts.
+  /// The encoded replicas. Retries reuse them, so that one write id never has two layouts.
   private record Made(
       PartialManifest draft,
       ErasureLayout layout,
       ShardHeader header,
       SmallSegmentEncoder shards) {}
 
-  /// Begins one.
+  /// Creates a writer for a replicated segment of at most one block.
   ///
-  /// @param widest of plain copies, of at most one block; no more of them than it says
-  /// @param keySpread where it goes if its bucket goes by keys
-  /// @param needed so many copies must be flushed, even where fewer would do
+  /// @param targetManifest specifies the maximum number of replicas
+  /// @param placementHash used if the bucket places by key
+  /// @param quorum the minimum number of durable replicas, if above the normal write quorum
   public SmallSegmentWriter(
       DataPathContext shop,
       PartialManifest widest,
@@ -98,12 +97,12 @@ public final class SmallSegmentWriter implements SegmentSink {
       return Future.failedFuture(
           KintsugiException.of(
               FailureCode.INTERNAL_ERROR,
-              "%d of %d bytes came".formatted(filledBytes, body.length)));
+              "Incomplete segment: received %d of %d bytes".formatted(filledBytes, body.length)));
     }
     return RetryPolicy.run(shop.env(), RetryPolicy.DELAYS, () -> place(etag, partMd5));
   }
 
-  /// All of it is in memory still, so what too few origins took can be sent again, to others.
+  /// Makes one attempt. The data is in memory, so a retry can use different origins.
   private Future<Segment> place(@Nullable String etag, @Nullable String partMd5) {
     int copies = widest.geometry().n();
     var places = shop.places();
@@ -143,7 +142,7 @@ public final class SmallSegmentWriter implements SegmentSink {
           : Future.failedFuture(
               KintsugiException.of(
                   FailureCode.UNAVAILABLE,
-                  "fewer origins can be written than when it was begun",
+                  "Cannot retry the write: fewer origins are writable than at the first attempt",
                   "what",
                   "origins"));
     }

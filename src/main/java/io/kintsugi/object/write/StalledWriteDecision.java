@@ -3,20 +3,19 @@ package io.kintsugi.object.write;
 import io.kintsugi.core.Pure;
 import java.util.Arrays;
 
-/// What to do about a shard stream that gets no credit.
+/// Decides how to handle a shard stream that receives no credit from its origin.
 @Pure
 enum StalledWriteDecision {
-  /// It is not slow, or no slower than the others.
+  /// Keep waiting.
   KEEP,
-  /// It holds up the others, and the segment can do without it.
+  /// Drop the shard: it is much slower than its peers and not needed for the quorum.
   DROP,
-  /// It holds up the others for too long, and the segment cannot do without it.
+  /// Fail the write: the stall has reached the hard limit.
   FAIL;
 
-  /// Each number of nanoseconds is how long a stream has been waiting for credit, 0 if it is not.
+  /// Stall times are the time spent waiting for credit, or 0 for a stream that is not waiting.
   ///
-  /// @param limitNanos the least that is called slow
-  /// @param lastNanos what no PUT waits for, even if it fails for it
+  /// @param spare how many more shards may fail
   static StalledWriteDecision decide(
       long waitedNanos, long[] siblingNanos, int spare, long limitNanos, long lastNanos) {
     if (waitedNanos <= Math.max(limitNanos, 4 * median(siblingNanos))) {

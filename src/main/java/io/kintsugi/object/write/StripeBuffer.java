@@ -1,6 +1,7 @@
 package io.kintsugi.object.write;
 
-/// The blocks of one stripe, all k+m: 64 bytes for the head, then the cell. Data first.
+/// The k+m blocks of one stripe, data before parity. Each block is a 64-byte header followed by its
+/// cell.
 final class StripeBuffer {
   private final int number;
   private final int cellBytes;

@@ -16,10 +16,10 @@ import java.util.List;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
-/// Turns the stripes of one segment into finished blocks, and sums them up. Runs on any thread, one
-/// stripe at a time, in order.
+/// Computes the parity, block checksums and shard digests of one segment. It may run on any thread,
+/// but stripes must be encoded one at a time and in order.
 final class StripeEncoder {
-  /// So much of each cell is coded, and summed while it is still in the cache of its core.
+  /// Cells are processed in tiles, so that data is checksummed while it is still in the CPU cache.
   private static final int TILE_BYTES = 16 * 1024;
 
   private final PartialManifest draft;
@@ -27,7 +27,7 @@ final class StripeEncoder {
   private final List<ShardHeader> headers = new ArrayList<>();
   private final List<ShardDigest> digests = new ArrayList<>();
 
-  /// The end of every shard, and the sums that the catalog keeps.
+  /// The footer of all shards and the digests for the catalog.
   record Sealed(Buffer footer, String footerSha256, List<String> shardSha256) {}
 
   StripeEncoder(PartialManifest draft) {
@@ -46,7 +46,7 @@ final class StripeEncoder {
     return headers.get(index);
   }
 
-  /// Fills the parity cells and all heads.
+  /// Fills in the parity cells and block headers.
   StripeBuffer encode(StripeBuffer stripe) {
     var blocks = stripe.blocks();
     var sums = new CRC32C[blocks.length];
@@ -68,7 +68,7 @@ final class StripeEncoder {
     return stripe;
   }
 
-  /// Ends the sums; once, after the last stripe.
+  /// Finishes the digests and encodes the footer. Call it once, after the last stripe.
   Sealed seal(@Nullable String etag, @Nullable String partMd5, ClusterKey key) {
     var sums = digests.stream().map(ShardDigest::finish).toList();
     var footer = ShardFooter.encode(draft.seal(etag, partMd5, sums), key);

@@ -6,7 +6,7 @@ import io.vertx.core.buffer.Buffer;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/// Cuts the bytes of a segment, as they come, into stripes.
+/// Splits the incoming data of a segment into stripes.
 final class StripeFiller {
   private final StripeLayout striping;
   private int number;
@@ -17,9 +17,8 @@ final class StripeFiller {
     this.striping = striping;
   }
 
-  /// Takes bytes up to the end of the current stripe.
-  ///
-  /// @return how many were taken; 0 when the segment is full
+  /// Consumes bytes up to the end of the current stripe and returns their number, or 0 if the
+  /// segment is full.
   int take(Buffer bytes, int from) {
     if (number == striping.stripes()) {
       return 0;
@@ -38,7 +37,7 @@ final class StripeFiller {
     return total;
   }
 
-  /// The current stripe if it is full; the next one begins then.
+  /// Removes and returns the current stripe if it is full, otherwise returns null.
   @Nullable StripeBuffer poll() {
     var stripe = current;
     if (stripe == null || filledBytes < striping.stripeBytes(number)) {

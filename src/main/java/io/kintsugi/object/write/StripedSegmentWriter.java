@@ -27,12 +27,12 @@ import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/// Writes one segment: fills a stripe while the one before is coded and sent.
+/// Writes one erasure-coded segment as a pipeline: one stripe is filled while earlier ones are
+/// encoded and sent.
 public final class StripedSegmentWriter implements SegmentSink {
-  /// Stripes that are coded or sent while another fills.
   private static final int STRIPES_IN_FLIGHT_MAX = 2;
 
-  /// A shard that is not longer goes out in one piece.
+  /// Shards up to this size are sent as a single buffer.
   private static final int ONE_PIECE_BYTES = 160 * 1024;
 
   private final PartialManifest draft;
@@ -49,7 +49,6 @@ public final class StripedSegmentWriter implements SegmentSink {
   private final @Nullable List<Buffer> oneBlockEach;
   private @Nullable KintsugiException failed;
 
-  /// @param needed so many shards must be flushed
   public StripedSegmentWriter(
       DataPathContext shop,
       PartialManifest draft,
@@ -115,7 +114,7 @@ public final class StripedSegmentWriter implements SegmentSink {
   }
 
   private void dispatch(StripeBuffer stripe) {
-    // Each by itself: an origin that lags holds up no other's blocks.
+    // One lease per block, so that a slow origin does not delay the reuse of other blocks.
     var loans =
         Arrays.stream(stripe.blocks())
             .map(block -> new BufferLease(() -> BlockBufferPool.giveBack(block)))
@@ -131,7 +130,7 @@ public final class StripedSegmentWriter implements SegmentSink {
         .onComplete(result -> {
           inFlight.remove(gone.future());
           if (result.failed()) {
-            // One of the two may still be at work on the blocks.
+            // Do not close the leases: the hasher or the encoder may still be using the blocks.
             abort(KintsugiException.from(result.cause()));
           } else {
             loans.forEach(BufferLease::close);

@@ -5,9 +5,9 @@ import io.kintsugi.format.PartialManifest.Upload;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
-/// What is to be written: an object, or a part of one.
+/// Describes an object or multipart part to write.
 ///
-/// @param upload set for a part
+/// @param upload the upload and part number, or null for an object
 public record WriteJob(
     String bucket,
     String key,
@@ -19,7 +19,7 @@ public record WriteJob(
     return upload != null;
   }
 
-  /// A part is one segment; so is an object that is not too long for it.
+  /// Returns the size of the segment that starts at `offset`. A part is always a single segment.
   long segmentBytes(long offset, long segmentBytesMax) {
     long rest = sizeBytes - offset;
     return isPart() ? rest : Math.min(rest, segmentBytesMax);

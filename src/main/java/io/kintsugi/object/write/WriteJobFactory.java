@@ -12,7 +12,7 @@ import io.vertx.core.Future;
 import java.time.temporal.ChronoUnit;
 import org.jspecify.annotations.Nullable;
 
-/// Turns questions into jobs, or says what is wrong with them.
+/// Validates write requests and converts them to [WriteJob]s.
 public final class WriteJobFactory {
   private final RuntimeEnvironment env;
 
@@ -20,14 +20,12 @@ public final class WriteJobFactory {
     this.env = env;
   }
 
-  /// An object to be written.
-  ///
-  /// @param info of which content type, headers and metadata count
+  /// @param info supplies the content type, headers and user metadata
   public Future<WriteJob> object(String bucket, String key, long sizeBytes, ObjectInfo info) {
     return job(bucket, key, sizeBytes, info, null);
   }
 
-  /// A part carries what the object is going to carry, so that each shard can tell.
+  /// A part inherits the attributes of its upload, so that every shard is self-describing.
   public Future<WriteJob> part(
       String bucket, String key, String uploadId, int number, long sizeBytes) {
     return env.bus()
@@ -41,7 +39,7 @@ public final class WriteJobFactory {
   private Future<WriteJob> job(
       String bucket, String key, long sizeBytes, ObjectInfo info, @Nullable PartOf part) {
     if (sizeBytes < 0) {
-      return Future.failedFuture(invalid("a body has no negative size"));
+      return Future.failedFuture(invalid("The body size must not be negative"));
     }
     try {
       var upload = part == null ? null : new Upload(part.uploadId(), part.number());

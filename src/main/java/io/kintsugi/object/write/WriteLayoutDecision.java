@@ -8,20 +8,20 @@ import io.kintsugi.format.ErasureGeometry;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// With which layout a segment is written when so many origins can be written now.
+/// Chooses the layout and write quorum of a segment for the number of writable origins.
 @Pure
 public sealed interface WriteLayoutDecision {
-  /// The most copies that a segment can have.
   int COPIES_MAX = 1 + ErasureGeometry.MAX_M;
 
-  /// It is written.
+  /// Proceed with this layout.
   ///
-  /// @param needed so many shards must be flushed before it is acknowledged
+  /// @param quorum the number of shards that must be durable before the commit
   record Write(ErasureLayout layout, int needed) implements WriteLayoutDecision {}
 
   record Refuse(String reason) implements WriteLayoutDecision {}
 
-  /// What a refusal is called: it is the room that is short if all would be well with it.
+  /// Returns `STORAGE_ERROR` if the write was refused only because origins are full, otherwise
+  /// `UNAVAILABLE`.
   static FailureCode code(ErasureLayout wanted, String onShortage, Placement placement) {
     int full = Objects.requireNonNullElse(placement.full(), 0);
     return decide(wanted, onShortage, placement.origins().size() + full, placement.acks())
@@ -39,41 +39,37 @@ public sealed interface WriteLayoutDecision {
     return acks == null ? decide(wanted, onShortage, writable) : copies(writable, acks);
   }
 
-  /// Parity is never given up for data: a segment may be wider cut later, but a loss cannot be
-  /// undone.
+  /// Reduces data shards but never parity: a narrow segment can be restriped later, but lost data
+  /// cannot be restored.
   static WriteLayoutDecision decide(ErasureLayout wanted, String onShortage, int writable) {
     if (writable >= wanted.shards()) {
       return new Write(wanted, WriteQuorum.needed(wanted));
     }
     if (onShortage.equals("refuse")) {
       return new Refuse(
-          "the bucket wants %s, and %d origins can be written now".formatted(wanted, writable));
+          "The bucket requires layout %s, but only %d origins are writable".formatted(wanted, writable));
     }
     int k = Math.min(wanted.k(), writable - wanted.m());
     if (k < 1) {
       return new Refuse(
-          "%d parity shards need more than the %d origins that can be written now"
+          "Cannot store data and %d parity shards: only %d origins are writable"
               .formatted(wanted.m(), writable));
     }
     var layout = new ErasureLayout(k, wanted.m());
     return new Write(layout, WriteQuorum.needed(layout));
   }
 
-  /// A copy on every origin, whatever the layout says.
-  ///
-  /// @param acks so many of them must be flushed
+  /// Places a replica on every writable origin, of which `acks` must be durable.
   static WriteLayoutDecision copies(int writable, int acks) {
     if (acks > COPIES_MAX) {
       return new Refuse(
-          ("%d copies must be flushed (replication_factor, min_healthy_backends), and no object has"
-                  + " more than %d")
+          ("%d durable replicas are required (replication_factor, min_healthy_backends), but the maximum is %d")
               .formatted(acks, COPIES_MAX));
     }
     int copies = Math.min(writable, COPIES_MAX);
     return copies == 0 || copies < acks
         ? new Refuse(
-            ("%d copies must be flushed (replication_factor, min_healthy_backends), and %d can be"
-                    + " written now")
+            ("%d durable replicas are required (replication_factor, min_healthy_backends), but only %d origins are writable")
                 .formatted(acks, copies))
         : new Write(new ErasureLayout(1, copies - 1), acks);
   }

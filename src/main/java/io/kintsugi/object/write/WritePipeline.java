@@ -9,9 +9,10 @@ import io.kintsugi.object.support.DataPathContext;
 import io.vertx.core.Future;
 import java.util.function.Function;
 
-/// The steps of every write: a right to write, room in memory, places, bytes, commit.
+/// Runs the steps common to all writes: acquire a session, reserve memory, select origins, transfer
+/// the data and commit.
 public final class WritePipeline {
-  /// Stripes of one write that are in memory at once: filling, coded, sent, taken by origins.
+  /// The stripes in memory per write: filling, encoding, sending and buffered at the origins.
   private static final int STRIPES_HELD = 4;
 
   private static final int OVERHEAD_BYTES = 16 * 1024;
@@ -22,15 +23,15 @@ public final class WritePipeline {
     this.shop = shop;
   }
 
-  /// Where the bytes of a write come from, and what makes them visible.
+  /// Supplies the data of a write and commits it.
   public interface Body<A> {
-    /// Writes every byte, and is done when the last one was taken.
+    /// Completes when the writer has accepted all data.
     Future<Void> feed(ObjectDataWriter writer);
 
-    /// From here on the outcome may be unknown: it releases the hold once it is not.
+    /// Commits the write, and releases the reservation only if the outcome is known.
     Future<A> commit(ObjectDataWriter.Written written, WriteSession.Hold hold);
 
-    /// What it needs of memory besides the write itself.
+    /// Returns the memory that the source needs in addition to the writer's.
     default long memoryBytes() {
       return 0;
     }
@@ -64,7 +65,7 @@ public final class WritePipeline {
     return shop.admission()
         .enter(costBytes)
         .compose(permit ->
-            // Whatever is thrown on the way must not keep the permit.
+            // Starting from a future ensures that a thrown exception also releases the permit.
             Future.succeededFuture(new ObjectDataWriter(shop, job, bucket, hold))
                 .compose(send)
                 .onComplete(_ -> permit.release()));

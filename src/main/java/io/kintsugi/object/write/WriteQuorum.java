@@ -3,24 +3,21 @@ package io.kintsugi.object.write;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.core.Pure;
 
-/// Whether the shards of a segment that are flushed suffice to commit it.
+/// Decides whether enough shards of a segment are durable to commit it.
 @Pure
 sealed interface WriteQuorum {
-  /// Every shard has landed, or has failed within what may fail.
+  /// The quorum is reached and no shard is pending.
   record Commit() implements WriteQuorum {}
 
-  /// Not enough have landed, but enough still may.
+  /// The quorum is not reached but still possible.
   record Wait() implements WriteQuorum {}
 
-  /// Enough have landed; the others get this long, counted from when enough had.
+  /// The quorum is reached. Pending shards get this long, measured from when it was reached.
   record WaitAtMost(long nanos) implements WriteQuorum {}
 
   record Fail(String reason) implements WriteQuorum {}
 
-  /// What has become of the shards so far.
-  ///
-  /// @param shards how many there are
-  /// @param needed so many must be flushed
+  /// The progress of a segment's shard writes.
   record Tally(int shards, int needed, int landed, int failed) {
     int pending() {
       return shards - landed - failed;
@@ -32,19 +29,17 @@ sealed interface WriteQuorum {
     }
   }
 
-  /// One more than bare survival, so that the commit itself can bear a loss.
+  /// Returns k+1, or k without parity, so that a committed segment survives the loss of a shard.
   static int needed(ErasureLayout layout) {
     return layout.k() + Math.min(1, layout.m());
   }
 
-  /// Judges a tally.
-  ///
-  /// @param medianNanos how long those that landed took
-  /// @param graceNanos the least that a straggler gets
+  /// @param medianNanos the median flush latency of the durable shards
+  /// @param graceNanos the minimum wait for stragglers
   static WriteQuorum decide(Tally tally, long medianNanos, long graceNanos) {
     if (tally.spare() < 0) {
       return new Fail(
-          "%d of %d shards failed, and %d must be flushed"
+          "Write quorum not reached: %d of %d shards failed and %d must be durable"
               .formatted(tally.failed(), tally.shards(), tally.needed()));
     }
     if (tally.landed() < tally.needed()) {

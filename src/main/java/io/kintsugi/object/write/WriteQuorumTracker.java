@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The shards of one segment until enough of them are flushed. Some may be lost on the way; too
-/// many, and all are given up.
+/// Waits until a quorum of a segment's shards is durable. If too many shard writes fail, it aborts
+/// the rest.
 final class WriteQuorumTracker {
   private static final Logger LOG = LoggerFactory.getLogger(WriteQuorumTracker.class);
 
@@ -30,23 +30,21 @@ final class WriteQuorumTracker {
   private boolean sent;
   private RuntimeEnvironment.@Nullable Timer straggling;
 
-  /// One shard on its way. It ends as landed, flushed where it went, or as gone.
+  /// A shard write, which ends as either durable or failed.
   interface Shard {
     boolean hasLanded();
 
     @Nullable KintsugiException gone();
 
-    /// How long it took to land once all of it was there.
+    /// Returns the time from sending the last byte to the origin's confirmation.
     long landedAfterNanos();
 
-    /// Where it lies, or should.
     ShardLocation location();
 
-    /// Gives it up, unless it has landed; what may have come to lie there has no row.
+    /// Abandons the write unless it is durable. Any data already written becomes an orphan.
     void drop(KintsugiException reason);
   }
 
-  /// @param needed so many shards must be flushed
   WriteQuorumTracker(
       RuntimeEnvironment env, DataPathConfig settings, PartialManifest draft, int needed) {
     this.env = env;
@@ -68,12 +66,11 @@ final class WriteQuorumTracker {
     shards.add(shard);
   }
 
-  /// Fails as soon as too many shards are gone; done when enough are flushed.
+  /// Completes when a quorum of shards is durable, or fails as soon as that is impossible.
   Future<List<ShardLocation>> outcome() {
     return outcome.future();
   }
 
-  /// Every byte of every shard was given: from now on it is for the origins to say.
   void sent() {
     sent = true;
     decide();
@@ -84,7 +81,7 @@ final class WriteQuorumTracker {
     shards.forEach(shard -> shard.drop(reason));
   }
 
-  /// To be called when a shard has landed or is gone.
+  /// Must be called whenever a shard becomes durable or fails.
   void decide() {
     if (outcome.future().isComplete()) {
       return;
@@ -131,7 +128,7 @@ final class WriteQuorumTracker {
   }
 
   private void commit() {
-    var late = KintsugiException.of(FailureCode.TIMEOUT, "too late to be part of the write");
+    var late = KintsugiException.of(FailureCode.TIMEOUT, "The shard was not durable within the straggler timeout");
     outcome.tryComplete(shards.stream().map(Shard::location).toList());
     for (var shard : shards) {
       shard.drop(late);
@@ -142,7 +139,7 @@ final class WriteQuorumTracker {
             .addKeyValue("object", draft.key())
             .addKeyValue("code", gone.code())
             .log(
-                "shard not landed origin={} attempt={} reason=\"{}\"",
+                "Shard write failed; continuing with quorum origin={} attempt={} reason=\"{}\"",
                 shard.location().originId(),
                 shard.location().attemptId(),
                 gone.text());

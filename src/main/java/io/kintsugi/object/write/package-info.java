@@ -1,4 +1,4 @@
-/// Describe this package.
+/// The write path: striping, erasure coding, pack batching, write quorum and commit.
 @NullMarked
 package io.kintsugi.object.write;
 

@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Credentials of origins as the catalog keeps them: under the cluster key, each for its origin
-/// alone.
+/// Encrypts origin credentials with the cluster key for storage in the catalog. Each ciphertext is
+/// bound to its origin id.
 public final class CredentialCipher {
   private static final Logger LOG = LoggerFactory.getLogger(CredentialCipher.class);
 
@@ -21,7 +21,7 @@ public final class CredentialCipher {
     this.keys = keys;
   }
 
-  /// Null for none.
+  /// Returns null if there are no credentials.
   public @Nullable String close(String originId, OriginCredentials secrets) {
     if (secrets.values().isEmpty()) {
       return null;
@@ -32,7 +32,7 @@ public final class CredentialCipher {
         keys, purpose(originId), json.encode().getBytes(StandardCharsets.UTF_8));
   }
 
-  /// None, too, where they cannot be opened: the origin then says which are missing.
+  /// Returns no credentials if decryption fails. The origin then reports them as missing.
   public OriginCredentials open(String originId, @Nullable String wrapped) {
     if (wrapped == null) {
       return OriginCredentials.NONE;
@@ -44,7 +44,7 @@ public final class CredentialCipher {
           .forEach(entry -> values.put(entry.getKey(), String.valueOf(entry.getValue())));
       return new OriginCredentials(values);
     } catch (IllegalArgumentException e) {
-      LOG.error("origin={} credentials cannot be opened: {}", originId, e.getMessage());
+      LOG.error("Failed to decrypt credentials origin={} error={}", originId, e.getMessage());
       return OriginCredentials.NONE;
     }
   }

@@ -18,23 +18,23 @@ import java.util.function.Function;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// What each kind of origin is made of: checks what is said of one, and opens its driver.
+/// Validates origin definitions, resolves their credentials and opens the matching [StorageDriver].
 public final class DriverFactory {
   private static final Pattern ID = Pattern.compile("[a-z0-9][a-z0-9-]{0,62}");
   private static final int SECRET_MAX_BYTES = 64 << 10;
   private static final double WEIGHT_MAX = 1_000_000;
 
-  /// Opens one kind; may block a little.
+  /// Opens drivers of one kind. May block briefly.
   public interface Maker {
     StorageDriver open(OriginDefinition definition, OriginCredentials secrets);
   }
 
-  /// The variables that this process was given.
+  /// Provides environment variables.
   interface Environment {
     @Nullable String get(String name);
   }
 
-  /// Where nothing is said of a bucket's credentials: the variables that everybody's tools know.
+  /// The standard variables, used if an S3 origin configures no credentials.
   private static final Map<String, String> OF_BUCKETS =
       Map.of(
           "access_key", "AWS_ACCESS_KEY_ID",
@@ -57,7 +57,7 @@ public final class DriverFactory {
     return this;
   }
 
-  /// Kinds that are nothing but a folder of this machine.
+  /// Creates a factory that supports only local origins.
   public static DriverFactory ofDirectories(Function<Path, StorageDriver> local) {
     return new DriverFactory()
         .with(
@@ -66,13 +66,13 @@ public final class DriverFactory {
                 local.apply(Path.of(definition.settings().getOrDefault("path", ""))));
   }
 
-  /// Fails with INVALID_REQUEST if it cannot be opened as it is said. Blocks for as long as it
-  /// takes to read credentials.
+  /// Opens a driver, blocking while credential files are read. Fails with INVALID_REQUEST if the
+  /// definition is unusable.
   public StorageDriver open(OriginDefinition definition, OriginCredentials given) {
     var kind = kind(definition);
     var maker = makers.get(kind);
     if (maker == null) {
-      throw objection(definition, "kind " + kind.word() + " is not part of this node");
+      throw objection(definition, "kind " + kind.word() + " is not supported by this node");
     }
     var values = new HashMap<>(given.values());
     for (var name : kind.secrets()) {
@@ -99,7 +99,7 @@ public final class DriverFactory {
     if (variable != null) {
       var value = environment.get(variable);
       if (value == null) {
-        throw objection(definition, "there is no environment variable " + variable);
+        throw objection(definition, "environment variable " + variable + " is not set");
       }
       return Optional.of(value);
     }
@@ -110,11 +110,11 @@ public final class DriverFactory {
     try {
       var path = Path.of(file);
       if (Files.size(path) > SECRET_MAX_BYTES) {
-        throw objection(definition, file + " is too long for a credential");
+        throw objection(definition, "credential file " + file + " is larger than 64 KiB");
       }
       return Optional.of(Files.readString(path).strip());
     } catch (IOException | InvalidPathException e) {
-      throw objection(definition, file + " cannot be read: " + e.getClass().getSimpleName());
+      throw objection(definition, "credential file " + file + " cannot be read: " + e.getClass().getSimpleName());
     }
   }
 
@@ -123,20 +123,20 @@ public final class DriverFactory {
         .orElseThrow(() ->
             objection(
                 definition,
-                "kind '" + definition.kind() + "' is not known; known: " + OriginKind.words()));
+                "unknown kind '" + definition.kind() + "'; valid kinds: " + OriginKind.words()));
   }
 
   private static KintsugiException objection(OriginDefinition definition, String what) {
     return KintsugiException.of(
-        FailureCode.INVALID_REQUEST, "origin " + definition.id() + ": " + what, "what", "origin");
+        FailureCode.INVALID_REQUEST, "Invalid origin " + definition.id() + ": " + what, "what", "origin");
   }
 
-  /// The definition with its path in one form; fails with whatever is wrong with it.
+  /// Returns the definition with a normalized path, or fails with INVALID_REQUEST.
   public static OriginDefinition normal(OriginDefinition given) {
     if (!ID.matcher(given.id()).matches()) {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST,
-          "an origin's id must be 1 to 63 of a-z, 0-9 and -, not '" + given.id() + "'",
+          "Invalid origin id '" + given.id() + "': use 1 to 63 characters from a-z, 0-9 and -",
           "field",
           "id");
     }
@@ -162,7 +162,7 @@ public final class DriverFactory {
     var threshold = given.sizeThresholdBytes();
     require(given, threshold == null || threshold >= 0, "size_threshold must not be negative");
     require(
-        given, given.weight() > 0 && given.weight() <= WEIGHT_MAX, "weight must be more than 0");
+        given, given.weight() > 0 && given.weight() <= WEIGHT_MAX, "weight must be greater than 0 and at most 1000000");
     return absolute(given);
   }
 
@@ -180,16 +180,16 @@ public final class DriverFactory {
     var settings = new HashMap<>(given.settings());
     try {
       var path = Path.of(settings.getOrDefault("path", ""));
-      // Whoever asks may stand in another folder than this node.
-      require(given, path.isAbsolute(), "path must begin with /, not be '" + path + "'");
+      // The caller's working directory may differ from the node's.
+      require(given, path.isAbsolute(), "path must be absolute, not '" + path + "'");
       settings.put("path", path.normalize().toString());
     } catch (InvalidPathException e) {
-      throw objection(given, "path is not a path: " + e.getReason());
+      throw objection(given, "path is invalid: " + e.getReason());
     }
     return given.draft().settings(settings).done();
   }
 
-  /// Where it is, in one line and without credentials; no two origins are in one place.
+  /// Returns the origin's path or URL, without credentials.
   public static String place(OriginDefinition definition) {
     var s = definition.settings();
     var path = s.getOrDefault("path", "");
@@ -205,15 +205,15 @@ public final class DriverFactory {
     };
   }
 
-  /// Whether two origins are in one place, or one lies within the other: what is written to one
-  /// would be changed by way of the other, and both would be lost as one.
+  /// Returns whether two locations are equal or nested. Such origins would modify each other's
+  /// files and fail together.
   public static boolean collide(OriginDefinition a, OriginDefinition b) {
     var one = address(a);
     var other = address(b);
     return within(one, other) || within(other, one);
   }
 
-  /// The place with what is widest in front.
+  /// Returns the location with the broadest component first, for prefix comparison.
   private static String address(OriginDefinition definition) {
     var s = definition.settings();
     return definition.kind().equals("s3")

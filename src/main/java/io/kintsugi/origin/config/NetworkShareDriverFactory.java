@@ -14,16 +14,15 @@ import java.nio.file.Path;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Origins that are folders of other machines: mounted here, or spoken to by SFTP or SMB.
+/// Creates NFS, SFTP and SMB drivers from origin settings.
 public final class NetworkShareDriverFactory {
-  /// Says that nothing need be mounted at the path of an origin of kind nfs.
+  /// The `mount_point` value that disables the mount check.
   private static final String NO_MOUNT = "none";
 
   private static final int PORT_MAX = 65_535;
 
   private NetworkShareDriverFactory() {}
 
-  /// Adds the makers of all these kinds.
   public static void makers(DriverFactory kinds) {
     kinds
         .with(OriginKind.NFS, (given, _) -> new MountedDriver(mount(given.settings())))
@@ -31,7 +30,7 @@ public final class NetworkShareDriverFactory {
         .with(OriginKind.SMB, (given, secrets) -> new SmbDriver(smb(given.settings(), secrets)));
   }
 
-  /// Unless it is said otherwise, the path itself must be a mount.
+  /// By default the path itself must be a mount point.
   static MountSettings mount(Map<String, String> given) {
     var path = Path.of(given.getOrDefault("path", ""));
     var point = given.get("mount_point");
@@ -40,7 +39,7 @@ public final class NetworkShareDriverFactory {
         : new MountSettings(path, point.equals(NO_MOUNT) ? null : Path.of(point));
   }
 
-  /// Hosts are known by the file of whoever runs the node, unless another is named.
+  /// By default host keys are read from the current user's `~/.ssh/known_hosts`.
   static SftpSettings sftp(Map<String, String> given, OriginCredentials secrets) {
     var key = given.get("key_file");
     var hosts = given.get("known_hosts");
@@ -61,7 +60,7 @@ public final class NetworkShareDriverFactory {
   static SmbSettings smb(Map<String, String> given, OriginCredentials secrets) {
     var password = secret(secrets, "password");
     if (password == null) {
-      throw new IllegalArgumentException("password is missing: give password_file or password_env");
+      throw new IllegalArgumentException("password is missing: set password_file or password_env");
     }
     return new SmbSettings(
         given.getOrDefault("host", ""),

@@ -16,12 +16,11 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// What this node is told about its origins.
+/// The parsed configuration of the origin feature.
 ///
-/// @param keyFile holds the cluster key, 64 hexadecimal digits
-/// @param operationTimeout how long one operation on an origin may take before nobody waits any
-///   more
-/// @param threads that an origin has for itself
+/// @param keyFile contains the cluster key as 64 hex digits
+/// @param operationTimeout the deadline of one I/O operation
+/// @param threads the number of I/O threads per origin
 public record OriginConfig(
     List<OriginDefinition> origins,
     PoolConfig pool,
@@ -56,8 +55,8 @@ public record OriginConfig(
           "minHealthyBackends");
   private static final int MAX_THREADS = 64;
 
-  /// One origin as its host sees it: what may change while it is served changes on the host's
-  /// context alone.
+  /// The current definition and probe interval of a running origin. Updated only on its host's
+  /// context.
   public static final class Member {
     private OriginDefinition definition;
     private @Nullable Duration interval;
@@ -70,9 +69,7 @@ public record OriginConfig(
       interval = said;
     }
 
-    /// How often it is probed while it is well.
-    ///
-    /// @param usual unless something else was said
+    /// Returns the time between probes of a healthy origin.
     public Duration interval(Duration usual) {
       return interval == null ? usual : interval;
     }
@@ -89,7 +86,7 @@ public record OriginConfig(
       return definition.kind();
     }
 
-    /// Where it is, for a person.
+    /// Returns the path or URL for display.
     public String path() {
       return DriverFactory.place(definition);
     }
@@ -127,14 +124,14 @@ public record OriginConfig(
     origins = List.copyOf(origins);
   }
 
-  /// Reads a verticle's configuration; what is wrong is said with the key's name.
+  /// Parses the verticle's configuration. Errors name the offending key.
   public static OriginConfig parse(JsonObject config) {
     var members = new ArrayList<OriginDefinition>();
     var ids = new HashSet<String>();
     for (var entry : config.getJsonArray("origins", new JsonArray())) {
-      require(entry instanceof JsonObject, "origins: each must be an object");
+      require(entry instanceof JsonObject, "origins: each entry must be an object");
       var member = member((JsonObject) entry);
-      require(ids.add(member.id()), "origins: two have the id " + member.id());
+      require(ids.add(member.id()), "origins: duplicate id " + member.id());
       members.add(member);
     }
     return new OriginConfig(
@@ -217,7 +214,7 @@ public record OriginConfig(
     try {
       return Path.of(text);
     } catch (InvalidPathException e) {
-      throw new IllegalArgumentException(key + " is not a path: " + text, e);
+      throw new IllegalArgumentException(key + " is not a valid path: " + text, e);
     }
   }
 

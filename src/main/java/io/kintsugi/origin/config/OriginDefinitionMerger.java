@@ -12,7 +12,8 @@ import java.util.Objects;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/// What becomes of a definition when some of it is said anew.
+/// Applies partial updates to origin definitions, compares them and converts them to and from their
+/// stored form.
 @Pure
 public final class OriginDefinitionMerger {
   private OriginDefinitionMerger() {}
@@ -36,17 +37,15 @@ public final class OriginDefinitionMerger {
     return all;
   }
 
-  /// As the catalog keeps it: a folder below the data directory is known by where it lies there, so
-  /// that it goes along when that directory is moved or copied.
-  ///
-  /// @param data the data directory; null: there is none
+  /// Makes a local path inside the data directory relative, so that the stored definition stays
+  /// valid when that directory is moved or copied.
   public static OriginDefinition kept(OriginDefinition said, @Nullable String data) {
     var path = said.settings().getOrDefault("path", "");
     boolean below = said.kind().equals("local") && path.startsWith(data + "/");
     return data != null && below ? at(said, path.substring(data.length() + 1)) : said;
   }
 
-  /// What was kept, with the folder where it is now.
+  /// Reverses [#relativize] against the current data directory.
   public static OriginDefinition found(OriginDefinition kept, @Nullable String data) {
     var path = kept.settings().getOrDefault("path", "");
     boolean below = kept.kind().equals("local") && !path.isEmpty() && !path.startsWith("/");
@@ -58,14 +57,14 @@ public final class OriginDefinitionMerger {
     return definition.draft().settings(settings).done();
   }
 
-  /// Whether the place itself is another one or is spoken to otherwise.
+  /// Returns whether the change requires a new driver.
   public static boolean movesPlace(OriginDefinition old, OriginDefinition changed) {
     return !old.settings().equals(changed.settings())
         || old.enabled() != changed.enabled()
         || (old.kind().equals("s3") && old.capacityBytes() != changed.capacityBytes());
   }
 
-  /// Names of the fields in which two definitions of one origin differ.
+  /// Returns the names of the fields that differ.
   public static List<String> differences(OriginDefinition a, OriginDefinition b) {
     var names = new ArrayList<String>();
     note(names, "kind", a.kind(), b.kind());

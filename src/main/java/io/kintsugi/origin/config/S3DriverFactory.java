@@ -12,20 +12,20 @@ import java.nio.file.Path;
 import java.util.Locale;
 import java.util.Map;
 
-/// Origins that are buckets, or what lies below a prefix of one.
+/// Creates S3 drivers from origin settings.
 public final class S3DriverFactory {
   private static final String REGION = "us-east-1";
 
   private S3DriverFactory() {}
 
-  /// No server tells how much room there is; what was configured as capacity counts.
+  /// S3 does not report free space, so the configured capacity serves as the quota.
   public static DriverFactory.Maker maker(Vertx vertx) {
     return (definition, secrets) ->
         new S3Driver(
             vertx, read(definition.settings(), secrets).withQuotaBytes(definition.capacityBytes()));
   }
 
-  /// Without an endpoint it is Amazon's of the region, which wants the bucket in the host's name.
+  /// Without an endpoint, uses the regional AWS endpoint and virtual-hosted addressing.
   static S3DriverSettings read(Map<String, String> given, OriginCredentials secrets) {
     var region = given.getOrDefault("region", REGION);
     var endpoint = given.get("endpoint");
@@ -69,13 +69,13 @@ public final class S3DriverFactory {
         return value;
       }
     }
-    throw new IllegalArgumentException(name + " is not known: " + text);
+    throw new IllegalArgumentException(name + " has an unknown value: " + text);
   }
 
   private static Secret secret(OriginCredentials secrets, String name) {
     var value = secrets.values().get(name);
     if (value == null || value.isEmpty()) {
-      throw new IllegalArgumentException(name + " is missing: give " + name + "_file or _env");
+      throw new IllegalArgumentException(name + " is missing: set " + name + "_file or " + name + "_env");
     }
     return new Secret(value);
   }

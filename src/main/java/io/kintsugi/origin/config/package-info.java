@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Parses and validates origin definitions, protects their credentials and creates their drivers.
 @NullMarked
 package io.kintsugi.origin.config;
 

@@ -16,7 +16,8 @@ import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.HexFormat;
 
-/// Reads a whole plain file on the origin's own threads, a piece at a time, and hashes it.
+/// Computes the SHA-256 of a user file in rate-limited reads on the origin's I/O threads. Fails if
+/// the file changes in the process.
 public final class FileHasher {
   private static final Duration YOUNG = Duration.ofMinutes(1);
   private static final int PIECE_BYTES = 1 << 20;
@@ -41,14 +42,14 @@ public final class FileHasher {
     try {
       digest = MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("every Java has SHA-256", e);
+      throw new IllegalStateException("SHA-256 is not available", e);
     }
   }
 
   public static Future<FileHash> start(FileOrigin place, HashFile request) {
     if (request.bytesPerSecond() < 0) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "not a rate: " + request.bytesPerSecond());
+          FailureCode.INVALID_REQUEST, "Rate limit must not be negative: " + request.bytesPerSecond());
     }
     long limit = place.env().nanos() + Duration.ofMillis(request.limitMillis()).toNanos();
     return settled(place, request)
@@ -65,7 +66,8 @@ public final class FileHasher {
         });
   }
 
-  /// What was written just now may be written again without another stamp.
+  /// A file written within the backend's timestamp granularity could change again without a new
+  /// fingerprint.
   private static Future<Void> settled(FileOrigin place, HashFile request) {
     var young = place.env().clock().instant().minus(YOUNG);
     return request.stamp().modified().isAfter(young)
@@ -77,7 +79,7 @@ public final class FileHasher {
     if (place.env().nanos() - limitNanos >= 0) {
       done.fail(
           KintsugiException.of(
-              FailureCode.TIMEOUT, "nobody waits any more for all of " + request.path()));
+              FailureCode.TIMEOUT, "Timed out hashing " + request.path()));
       return;
     }
     place

@@ -24,26 +24,26 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Lists what lies on an origin for plain files, page by page. A walk is kept for a moment after
-/// each page, so that whoever asks on need not begin at the root of it again.
+/// Lists and looks up user files on a file origin. The walker of a recursive listing is cached
+/// briefly, so that the next page need not start from the root.
 public final class FileLister {
   private static final int PAGE_MAX = 5000;
   private static final int WALKS_KEPT = 4;
   private static final Duration KEPT_FOR = Duration.ofSeconds(10);
 
-  /// A page that finds nothing but folders ends after so many batches, so that no call is endless.
+  /// Bounds the work for a page that encounters only directories.
   private static final int BATCHES_MAX = 16;
 
-  /// So does one that meets so much that cannot be looked at.
+  /// A page ends after this many unreadable paths.
   private static final int UNREAD_MAX = 100;
 
   private record Bookmark(String directory, String after) {}
 
   private record Kept(DirectoryWalker walk, long untilNanos) {}
 
-  /// A page, and the walk that stands at its end.
+  /// A page and the walker positioned at its end.
   ///
-  /// @param erred something that was passed over because it errs
+  /// @param ioError a path that was skipped because of an I/O error, if any
   private record Walked(
       FilePage page, @Nullable DirectoryWalker walk, DirectoryWalker.@Nullable Unread erred) {}
 
@@ -63,7 +63,7 @@ public final class FileLister {
         && (UserFilePaths.isOwn(directory) || !sound(directory).equals(directory))) {
       return Future.succeededFuture(new FilePage(List.of(), null));
     }
-    // How long a page takes depends on what lies there, so it is not counted as latency.
+    // Listing time depends on the contents, so it is not recorded as latency.
     return place
         .guarded(
             IoOperationType.LIST,
@@ -73,7 +73,6 @@ public final class FileLister {
         .recover(FileLister::nothing);
   }
 
-  /// A folder that is surely not there holds nothing.
   private static Future<FilePage> nothing(Throwable cause) {
     return KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
         ? Future.succeededFuture(new FilePage(List.of(), null))
@@ -88,7 +87,8 @@ public final class FileLister {
         .open(
             () -> {
               var walked = deep(request, kept == null ? begin(request) : kept.walk());
-              // Folders that go with it would be taken for removed.
+              // If the required directory disappeared during the walk, its files must not appear
+              // deleted.
               FileStat.requireStanding(place, request.within());
               return walked;
             },
@@ -123,7 +123,7 @@ public final class FileLister {
     return DirectoryWalker.patient(place.driver(), directory, after.isEmpty() ? "" : top + after);
   }
 
-  /// As much of a path as a name within the root can have: up to the first segment that none has.
+  /// Returns the path up to its first invalid segment.
   private static String sound(String path) {
     int at = 0;
     for (var segment : path.split("/", -1)) {
@@ -166,7 +166,7 @@ public final class FileLister {
         }
       }
       for (var one : batch.unread()) {
-        // A walk around the store's own meets what is behind that again.
+        // The walker that restarts after a reserved directory will report later paths again.
         boolean again = around != null && Utf8NameOrder.INSTANCE.compare(one.path(), next) > 0;
         if (!again && !UserFilePaths.isOwn(one.path())) {
           unread.add(new UnreadPath(one.path().substring(top), one.fault().text()));
@@ -195,13 +195,13 @@ public final class FileLister {
         case FILE -> files.add(new ListedFile(entry.name(), FileStat.of(entry)));
         case FOLDER -> files.add(new ListedFile(entry.name() + "/", null));
         case OTHER -> {}
-        case UNTOLD -> unread.add(new UnreadPath(entry.name(), "nothing but its name is told"));
+        case UNTOLD -> unread.add(new UnreadPath(entry.name(), "its attributes cannot be read"));
       }
     }
     return new FilePage(files, page.next(), unread);
   }
 
-  /// What a path names, without opening it.
+  /// Returns the fingerprint of a file without opening it.
   public Future<FoundFile> find(FindFile request) {
     var path = request.path();
     if (path.isEmpty()

@@ -19,22 +19,21 @@ import java.util.HexFormat;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/// The bytes of a file that is about to give way, kept on its origin among what the store keeps
-/// there: what was taken for rot, or for outdated, may have been somebody's work. They are copied,
-/// not moved, so that the file never lacks; nobody takes them away again but people.
+/// Preserves a user file in the origin's quarantine directory before it is replaced or removed,
+/// because content that appears corrupt or stale may be a legitimate edit.
 ///
-/// If the process dies, nothing was changed yet; asked again, the same name is written again,
-/// unless it holds other bytes.
+/// A file to be replaced is copied, so its path always exists. A retry after a crash reuses the
+/// quarantine name unless that holds different content. Only operators delete quarantined files.
 public final class FileQuarantine {
   private static final String DIRECTORY = UserFilePaths.OWN + "-quarantine";
 
-  /// Of one piece of work, so that each is done in time; long enough for parts in buckets.
+  /// Small enough to copy within the operation timeout and large enough for an S3 part.
   private static final long COPY_BYTES = 64L << 20;
 
   private static final int READ_BYTES = 1 << 20;
   private static final int ID_DIGITS = 16;
 
-  /// With the digits before it a name is no longer than any place takes.
+  /// Keeps the name, including its id prefix, within every backend's limit.
   private static final int NAME_BYTES_MAX = 200;
 
   private final FileOrigin place;
@@ -50,12 +49,12 @@ public final class FileQuarantine {
     this.gone = gone;
   }
 
-  /// Where the bytes of that file as it was then are kept.
+  /// Returns the deterministic quarantine path for this version of the file.
   static String name(String path, FileFingerprint stamp) {
     return name(path, ChunkIndexStore.digest(path + "\0" + stamp).substring(0, ID_DIGITS));
   }
 
-  /// Keeps a file that is to go. It is moved, which takes neither time nor room. Blocks.
+  /// Moves a file that is being removed to quarantine, which needs no extra space. Blocks.
   static void move(FileOrigin place, String path) throws DriverException {
     var name = freshName(place, path);
     place.driver().move(path, name);
@@ -77,13 +76,13 @@ public final class FileQuarantine {
     return DIRECTORY + "/" + id + "-" + last;
   }
 
-  /// Answers the path.
+  /// Copies the file and returns its quarantine path.
   public Future<String> keep() {
     var name = name(path, stamp);
     return isFree(name).compose(free -> keep(free ? name : freshName(place, path)));
   }
 
-  /// Where a place tells no more than size and time, other bytes may lie under the same name.
+  /// Fingerprints that consist only of size and time can collide, so the content is compared.
   private Future<Boolean> isFree(String name) {
     return place
         .open(() -> place.driver().openRead(name), place::release)
@@ -159,7 +158,7 @@ public final class FileQuarantine {
   private record Length(long from, long bytes) {}
 
   private interface Step {
-    /// False if that is not there.
+    /// Returns false if the range is incomplete or differs.
     boolean take(Length length) throws DriverException;
   }
 
@@ -175,7 +174,7 @@ public final class FileQuarantine {
       return;
     }
     if (gone.getAsBoolean()) {
-      written.fail(KintsugiException.of(FailureCode.CANCELLED, "nobody wants it any more"));
+      written.fail(KintsugiException.of(FailureCode.CANCELLED, "Quarantine of " + path + " was cancelled"));
       return;
     }
     var length = new Length(at, Math.min(stepBytes, stamp.sizeBytes() - at));
@@ -191,7 +190,7 @@ public final class FileQuarantine {
         .onFailure(written::fail);
   }
 
-  /// What was copied is what was judged, or it is not kept.
+  /// Publishes the copy only if the source still has the expected fingerprint.
   private Future<Void> publish(String name, StorageDriver.Publishing file) {
     return place
         .open(

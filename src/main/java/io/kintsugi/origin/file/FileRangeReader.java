@@ -16,8 +16,8 @@ import io.vertx.core.buffer.Buffer;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
-/// One range of a plain file on its way from an origin. It reads when the receiver has room, and
-/// holds no thread while it has none. It ends well only if the file was the same all the while.
+/// Streams a range of a user file with backpressure. The stream succeeds only if the file's
+/// fingerprint is unchanged at the end.
 public final class FileRangeReader {
   private static final int READ_BYTES = 256 * 1024;
 
@@ -47,14 +47,14 @@ public final class FileRangeReader {
     endOffset = offset + request.lengthBytes();
   }
 
-  /// Opens the file; the bytes follow by themselves.
+  /// Opens the file and starts the stream.
   public static Future<FoundFile> start(FileOrigin place, ReadFile request) {
     long size = request.stamp().sizeBytes();
     if (request.offset() < 0
         || request.lengthBytes() < 0
         || request.offset() > size - request.lengthBytes()) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "not a range of the file: " + request);
+          FailureCode.INVALID_REQUEST, "Range is outside the file: " + request);
     }
     long begin = place.env().nanos();
     return open(place, request.path(), request.stamp())
@@ -69,7 +69,7 @@ public final class FileRangeReader {
         });
   }
 
-  /// Opens a file, as the breaker lets it.
+  /// Opens a file through the read circuit breaker.
   static Future<Opened> open(FileOrigin place, String path, FileStamp stamp) {
     return place.guarded(
         IoOperationType.READ,
@@ -79,11 +79,11 @@ public final class FileRangeReader {
                 .recover(cause -> place.failed(IoOperationType.READ, cause)));
   }
 
-  /// A file that was opened if it bore the right stamp.
+  /// Holds the open file, or null if its fingerprint did not match.
   static final class Opened {
     final StorageDriver.@Nullable Reading file;
 
-    /// Blocks. The stamp is taken again once the file is open: what is read then is what bore it.
+    /// Checks the fingerprint before and after opening, to detect a concurrent replacement. Blocks.
     Opened(FileOrigin place, String path, FileStamp stamp) throws DriverException {
       if (!FileStat.of(place, path).equals(stamp)) {
         file = null;
@@ -160,7 +160,7 @@ public final class FileRangeReader {
       return;
     }
     if (first) {
-      // Later pieces wait for the receiver, which says nothing about the origin.
+      // Only the first read measures the origin; later ones also wait for the receiver.
       first = false;
       place.took(IoOperationType.READ, place.env().nanos() - beginNanos);
     }
@@ -173,8 +173,8 @@ public final class FileRangeReader {
     pump();
   }
 
-  /// What was written to in place may have given out old bytes and new ones. Many readers count
-  /// bytes and do not wait for the end, so the last ones are held back until that is known.
+  /// An in-place write can mix old and new data. Many clients only count bytes, so the last buffer
+  /// is withheld until the fingerprint is confirmed.
   private void finish(Buffer last) {
     place
         .run(() -> FileStat.of(place, request.path()))
@@ -189,7 +189,7 @@ public final class FileRangeReader {
         .onFailure(cause -> sink.abort(place.fail(IoOperationType.READ, cause)));
   }
 
-  /// As in [ShardReader]: a file is not closed under a thread that reads it.
+  /// A read in progress closes the file when it completes.
   private void end() {
     if (!ended) {
       ended = true;

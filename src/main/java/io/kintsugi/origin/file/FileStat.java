@@ -12,8 +12,8 @@ import java.time.Instant;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// What a path of an origin for plain files names. A link is nothing, wherever on the way it
-/// stands: it may lead out of the root. Nor is what the store itself keeps there. All of it blocks.
+/// Blocking metadata operations on user files. Reserved names count as missing, as do paths through
+/// symbolic links, which could escape the root.
 public final class FileStat {
   private static final Logger LOG = LoggerFactory.getLogger(FileStat.class);
 
@@ -23,7 +23,7 @@ public final class FileStat {
     return new FileStamp(entry.sizeBytes(), entry.modified(), entry.tag());
   }
 
-  /// Fails with [DriverError.NotFound] if it is no file, or lies beyond a link.
+  /// Fails with [DriverError.NotFound] unless the path is a regular file reached without links.
   public static FileStamp of(FileOrigin place, String path) throws DriverException {
     if (UserFilePaths.isHidden(path)) {
       throw new DriverException(new DriverError.NotFound(path));
@@ -46,15 +46,15 @@ public final class FileStat {
     }
   }
 
-  /// Fails with [DriverError.NotFound] if a folder is none, or lies beyond a link.
+  /// Fails with [DriverError.NotFound] unless the path is a directory reached without links.
   static void requireDirectory(FileOrigin place, String directory) throws DriverException {
     if (place.hasDirectories() && !directory.isEmpty()) {
       requireDirectories(place.driver(), directory + "/");
     }
   }
 
-  /// Fails with UNAVAILABLE unless a folder is there that things are looked for in. What lay in one
-  /// that is gone may lie on a disk that is not mounted.
+  /// Fails with UNAVAILABLE if the directory is missing, since its files may be on an unmounted
+  /// disk.
   public static void requireStanding(FileOrigin place, String directory) throws DriverException {
     try {
       requireDirectory(place, directory);
@@ -64,17 +64,14 @@ public final class FileStat {
       }
       throw KintsugiException.of(
           FailureCode.UNAVAILABLE,
-          "origin " + place.id() + " has no folder " + directory + "; is its disk mounted?",
+          "Origin " + place.id() + " has no directory " + directory + ". Check that its disk is mounted.",
           "what",
           OriginFileReadContract.NO_DIRECTORY);
     }
   }
 
-  /// Makes the folders that a file is to lie in, below one that is there; they are to be settled
-  /// before it is published. Fails with [DriverError.Exists] where something else bears a name,
-  /// such as a link.
-  ///
-  /// @param within `""` is the root
+  /// Creates the parents of `path` below `requiredDirectory`. The caller must sync them before
+  /// publishing. Fails with [DriverError.Exists] if a parent is a file or link.
   public static void makeDirectories(FileOrigin place, String within, String path)
       throws DriverException {
     requireDirectory(place, within);
@@ -100,28 +97,27 @@ public final class FileStat {
     }
   }
 
-  /// Has a file that is about to be published bear a time. One that cannot bears that of its
-  /// writing, which is no reason not to have it.
+  /// Sets the modification time before publishing. A failure is only logged.
   public static void date(
       FileOrigin place, String path, StorageDriver.Publishing file, Instant modified) {
     try {
       file.date(modified);
     } catch (DriverException e) {
-      LOG.info("origin={} path={} bears no other time: {}", place.id(), path, e.fault().text());
+      LOG.info("Failed to set modification time origin={} path={} error={}", place.id(), path, e.fault().text());
     }
   }
 
-  /// What somebody goes on writing to a file after another took its place is lost to him.
+  /// Replacing a file that another process has open would lose its later writes.
   public static void requireIdle(FileOrigin place, String path) throws DriverException {
     if (place.driver().isOpenForWriting(path)) {
-      throw place.unavailable("has a file that somebody has open for writing: " + path);
+      throw place.unavailable("cannot replace " + path + ": another process has it open for writing");
     }
   }
 
   public static KintsugiException changed(FileOrigin place, String path) {
     return KintsugiException.of(
         FailureCode.CONFLICT,
-        "origin " + place.id() + ": " + path + " was changed meanwhile",
+        "File " + path + " on origin " + place.id() + " was changed concurrently",
         "what",
         "file-changed");
   }

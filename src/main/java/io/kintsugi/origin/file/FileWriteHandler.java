@@ -29,12 +29,11 @@ import java.util.HexFormat;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Writes plain files to an origin and takes them away. What is being written lies beside its name,
-/// where no listing shows it, until it is published in one step.
+/// Handles [OriginFileWriteContract] for one origin. New content is staged in a hidden file next to
+/// its destination and published atomically.
 public final class FileWriteHandler {
   private static final Duration LOOK = Duration.ofMinutes(1);
 
-  /// A draft that nothing was heard of for so long is given up.
   private static final Duration KEPT = Duration.ofMinutes(10);
 
   private final FileOrigin place;
@@ -60,7 +59,7 @@ public final class FileWriteHandler {
   private Future<BegunFile> begin(BeginFile request) {
     UserFilePaths.require(request.path());
     if (request.sizeBytes() < 0) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "a file has no negative size");
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "File size must not be negative: " + request.sizeBytes());
     }
     place.noteWritten();
     return place
@@ -78,7 +77,7 @@ public final class FileWriteHandler {
         });
   }
 
-  /// A folder that is gone says nothing of the file that was to be made in it.
+  /// A missing parent directory is reported as UNAVAILABLE, not as a missing file.
   private KintsugiException refused(Throwable cause) {
     var failure = place.fail(IoOperationType.WRITE, cause);
     return failure.is(FailureCode.NOT_FOUND) ? place.unavailable(failure.text()) : failure;
@@ -88,7 +87,7 @@ public final class FileWriteHandler {
     var draft = drafts.get(id);
     if (draft == null) {
       throw KintsugiException.of(
-          FailureCode.NOT_FOUND, "origin " + place.id() + " has no draft " + id, "what", "draft");
+          FailureCode.NOT_FOUND, "Origin " + place.id() + " has no staged file " + id, "what", "draft");
     }
     return draft;
   }
@@ -142,7 +141,7 @@ public final class FileWriteHandler {
   private Future<EmptyResponse> discard(DiscardFile request) {
     var draft = drafts.get(request.draft());
     if (draft != null) {
-      draft.drop(KintsugiException.of(FailureCode.CANCELLED, "it was discarded"));
+      draft.drop(KintsugiException.of(FailureCode.CANCELLED, "Staged file was discarded"));
     }
     return Future.succeededFuture(new EmptyResponse());
   }
@@ -167,7 +166,7 @@ public final class FileWriteHandler {
     UserFilePaths.require(request.path());
     return remove(request, request.keep())
         .recover(cause ->
-            // What lies on another disk than the root cannot be moved.
+            // A file on a different file system than the root cannot be renamed, so copy it.
             request.keep() && DriverErrorMapper.fault(cause) instanceof DriverError.Io
                 ? kept(request.path(), request.stamp()).compose(_ -> remove(request, false))
                 : Future.failedFuture(cause))
@@ -204,7 +203,7 @@ public final class FileWriteHandler {
     long now = place.env().nanos();
     for (var draft : new ArrayList<>(drafts.values())) {
       if (now - draft.touchedNanos() > KEPT.toNanos()) {
-        draft.drop(KintsugiException.of(FailureCode.TIMEOUT, "nothing was heard of it any more"));
+        draft.drop(KintsugiException.of(FailureCode.TIMEOUT, "Staged file " + draft.path() + " was idle for too long"));
       }
     }
   }

@@ -19,12 +19,12 @@ import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// A plain file that is being written and that nobody sees. It takes the next bytes when the last
-/// are written, and holds no thread in between.
+/// Receives a user file into a hidden temporary file until it is published or aborted. Requests
+/// each buffer only after the previous one is written.
 final class StagedFile {
   private static final Logger LOG = LoggerFactory.getLogger(StagedFile.class);
 
-  /// So much is brought nearer to the disk at a time, so that the last flush is short.
+  /// Writeback starts after this many bytes, which keeps the final flush short.
   private static final long FLUSH_BYTES = 16 << 20;
 
   private final FileOrigin place;
@@ -48,8 +48,8 @@ final class StagedFile {
     touchedNanos = place.env().nanos();
   }
 
-  /// A file that is open, and the folders that were made on the way to it, the deepest first. What
-  /// is closed before it was published leaves none of them: no file could bear their names.
+  /// The temporary file and the directories created for it, deepest first. Closing it removes those
+  /// directories, which would otherwise block files of the same name.
   record Opened(StorageDriver driver, StorageDriver.Publishing file, List<String> made)
       implements StorageDriver.Opened {
     @Override
@@ -65,11 +65,11 @@ final class StagedFile {
         driver.removeDirectory(directory);
       }
     } catch (DriverException e) {
-      LOG.debug("a folder stays: {}", e.fault().text());
+      LOG.debug("Failed to remove staging directory error={}", e.fault().text());
     }
   }
 
-  /// Blocks. Fails with CONFLICT where the name or a part of it is taken by something else.
+  /// Fails with CONFLICT if the path or a parent exists with the wrong type. Blocks.
   static Opened open(FileOrigin place, BeginFile request) throws DriverException {
     var made = new ArrayList<String>();
     try {
@@ -99,7 +99,7 @@ final class StagedFile {
       return place.driver().createReplacing(path, request.sizeBytes());
     } catch (DriverException e) {
       if (e.fault() instanceof DriverError.Exists) {
-        throw taken(place, path + " is a folder", "file-is-folder");
+        throw taken(place, path + " is a directory", "file-is-folder");
       }
       throw e;
     }
@@ -107,10 +107,10 @@ final class StagedFile {
 
   private static KintsugiException taken(FileOrigin place, String why, String what) {
     return KintsugiException.of(
-        FailureCode.CONFLICT, "origin " + place.id() + ": " + why, "what", what);
+        FailureCode.CONFLICT, "Cannot write to origin " + place.id() + ": " + why, "what", what);
   }
 
-  /// False if it is there already.
+  /// Returns false if the directory already exists.
   private static boolean makeDirectory(FileOrigin place, String directory) throws DriverException {
     if (place.hasDirectories() && isDirectory(place, directory)) {
       return false;
@@ -120,13 +120,13 @@ final class StagedFile {
       return true;
     } catch (DriverException e) {
       if (e.fault() instanceof DriverError.Exists) {
-        throw taken(place, directory + " is no folder", "folder-is-file");
+        throw taken(place, directory + " is not a directory", "folder-is-file");
       }
       throw e;
     }
   }
 
-  /// Whether it is there; a link to a folder leads anywhere, and is none.
+  /// Returns false if the path is missing. Fails with CONFLICT for a file or symbolic link.
   private static boolean isDirectory(FileOrigin place, String directory) throws DriverException {
     try {
       if (place.driver().stat(directory).kind() == StorageDriver.Kind.FOLDER) {
@@ -138,13 +138,13 @@ final class StagedFile {
       }
       throw e;
     }
-    throw taken(place, directory + " is no folder", "folder-is-file");
+    throw taken(place, directory + " is not a directory", "folder-is-file");
   }
 
   private static void requireNoDirectory(FileOrigin place, String path) throws DriverException {
     try {
       if (place.driver().stat(path).kind() != StorageDriver.Kind.FILE) {
-        throw taken(place, path + " is a folder or a link", "file-is-folder");
+        throw taken(place, path + " is a directory or a symbolic link", "file-is-folder");
       }
     } catch (DriverException e) {
       if (!(e.fault() instanceof DriverError.NotFound)) {
@@ -165,7 +165,7 @@ final class StagedFile {
     return touchedNanos;
   }
 
-  /// Done when it is neither to be written nor published any more.
+  /// Completes when the file is closed or aborted.
   Future<Void> over() {
     return over.future();
   }
@@ -183,7 +183,7 @@ final class StagedFile {
     writtenBytes += bytes.length();
     if (writtenBytes > request.sizeBytes()) {
       drop(
-          KintsugiException.of(FailureCode.INVALID_REQUEST, "more bytes came than were announced"));
+          KintsugiException.of(FailureCode.INVALID_REQUEST, "Received more bytes than declared for " + request.path()));
       return;
     }
     boolean flush = writtenBytes - flushedBytes >= FLUSH_BYTES;
@@ -207,7 +207,7 @@ final class StagedFile {
         .onFailure(cause -> drop(place.fail(IoOperationType.WRITE, cause)));
   }
 
-  /// How many bytes are flushed, once all are.
+  /// Waits for the end of the stream, flushes the file and returns its size in bytes.
   Future<Long> seal() {
     return filled
         .future()
@@ -215,7 +215,7 @@ final class StagedFile {
           if (writtenBytes != request.sizeBytes()) {
             return Future.failedFuture(
                 KintsugiException.of(
-                    FailureCode.INVALID_REQUEST, "fewer bytes came than were announced"));
+                    FailureCode.INVALID_REQUEST, "Received fewer bytes than declared for " + request.path()));
           }
           return place
               .run(() -> {
@@ -232,10 +232,10 @@ final class StagedFile {
         .onFailure(cause -> drop(KintsugiException.from(cause)));
   }
 
-  /// Blocks.
+  /// Makes the sealed file visible and its name durable. Blocks.
   FileStamp publish() throws DriverException {
     if (!sealed) {
-      throw KintsugiException.of(FailureCode.CONFLICT, "it is not whole yet", "what", "draft");
+      throw KintsugiException.of(FailureCode.CONFLICT, "Cannot publish " + request.path() + ": the file is not sealed", "what", "draft");
     }
     if (place.hasDirectories()) {
       place.directories().settle(request.path());
@@ -249,9 +249,9 @@ final class StagedFile {
       place.driver().flushDirectory(UserFilePaths.directory(request.path()));
       return FileStat.of(place, request.path());
     } catch (DriverException e) {
-      // It bears its name: nobody may take this for a writing that did not happen.
+      // The file is already visible, so the failure code must not imply that nothing was written.
       throw place.unavailable(
-          "has published " + request.path() + ", and then: " + e.fault().text());
+          "failed after publishing " + request.path() + ": " + e.fault().text());
     }
   }
 
@@ -261,7 +261,7 @@ final class StagedFile {
     }
   }
 
-  /// Gives it up; nothing of it stays.
+  /// Cancels the stream and removes the temporary file and its new directories.
   void drop(KintsugiException reason) {
     if (over.tryComplete()) {
       place.release(opened);

@@ -6,9 +6,11 @@ import io.kintsugi.driver.StorageDriver;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
-/// Folders of people's files whose own names are known to survive a loss of power. A folder that is
-/// there may be another writing's, or that of a process that died before it flushed the one above:
-/// whoever publishes a file flushes what nobody has in this life. Used by many threads.
+/// Tracks which directories of a file origin are known to be durable. Thread-safe.
+///
+/// An existing directory may have been created by a concurrent writer, or by a process that crashed
+/// before flushing its parent. Each process therefore flushes the parent once before publishing a
+/// file below it.
 public final class SyncedDirectoryCache {
   private static final int KNOWN_MAX = 10_000;
 
@@ -19,20 +21,20 @@ public final class SyncedDirectoryCache {
     this.driver = driver;
   }
 
-  /// Blocks. Makes a folder whose name [#settle] has to flush, even if another one bore it before.
+  /// Creates a directory and invalidates any entry for an earlier one of that name. Blocks.
   void make(String directory) throws DriverException {
     known.remove(directory);
     driver.createDirectory(directory);
   }
 
-  /// Blocks. Returns when every folder that a path leads through survives.
+  /// Makes every directory on the path durable. Blocks.
   public void settle(String path) throws DriverException {
     for (int slash = path.indexOf('/'); slash >= 0; slash = path.indexOf('/', slash + 1)) {
       var directory = path.substring(0, slash);
       if (!known.contains(directory)) {
         flush(UserFilePaths.directory(directory));
         if (known.size() >= KNOWN_MAX) {
-          // What is forgotten is flushed once more.
+          // Eviction only costs another flush.
           known.clear();
         }
         known.add(directory);
@@ -44,7 +46,7 @@ public final class SyncedDirectoryCache {
     try {
       driver.flushDirectory(directory);
     } catch (DriverException e) {
-      // Who may not open it has made nothing in it.
+      // This process cannot have created anything in a directory that it may not open.
       if (!(e.fault() instanceof DriverError.Denied)) {
         throw e;
       }

@@ -8,33 +8,31 @@ import io.kintsugi.delta.FileFingerprint;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.TempFileNames;
 
-/// Files that lie on an origin as people put them there, beside what the store keeps.
+/// Validates paths on file origins and separates user files from Kintsugi's reserved names.
 @Pure
 public final class UserFilePaths {
-  /// What the store itself keeps lies in the root under such names, and is shown to nobody.
+  /// Root entries with this prefix hold internal data and are hidden from clients.
   public static final String OWN = ".kintsugi";
 
   private UserFilePaths() {}
 
-  /// Whether a path leads to what the store itself keeps.
   public static boolean isOwn(String path) {
-    // Some places do not tell small letters from large ones.
+    // Some backends are case-insensitive.
     return path.regionMatches(true, 0, OWN, 0, OWN.length());
   }
 
-  /// Whether no file of people's can lie there.
+  /// Returns whether the path is reserved or names a temporary file.
   static boolean isHidden(String path) {
     return isOwn(path) || TempFileNames.is(path.substring(path.lastIndexOf('/') + 1));
   }
 
-  /// Behind which path a walk goes on that met something of the store's own, so that it does not go
-  /// through all of that.
+  /// Returns a listing cursor that skips the reserved root entry and all its contents.
   static String behind(String own) {
     int slash = own.indexOf('/');
     return slash < 0 ? own : own.substring(0, slash) + (char) ('/' + 1);
   }
 
-  /// Refuses a path that is none, or leads to what is the store's own.
+  /// Fails with INVALID_REQUEST if the path is malformed or reserved.
   public static String require(String path) {
     for (var segment : path.split("/", -1)) {
       if (segment.isEmpty()
@@ -42,18 +40,18 @@ public final class UserFilePaths {
           || segment.equals("..")
           || segment.indexOf('\0') >= 0
           || TempFileNames.is(segment)) {
-        throw KintsugiException.of(FailureCode.INVALID_REQUEST, "not the path of a file: " + path);
+        throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Invalid file path: " + path);
       }
     }
     if (isOwn(path)) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "no plain file: " + path);
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Path is reserved for internal use: " + path);
     }
     return path;
   }
 
   public static void requireRate(long bytesPerSecond) {
     if (bytesPerSecond < 0) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "not a rate: " + bytesPerSecond);
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Rate limit must not be negative: " + bytesPerSecond);
     }
   }
 

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Lists, reads, hashes and atomically writes user files on file origins.
 @NullMarked
 package io.kintsugi.origin.file;
 

@@ -10,13 +10,12 @@ import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// The breakers of one origin, one for each kind of operation: what cannot be written may well be
-/// read.
+/// The circuit breakers of one origin. Reads, writes and listings have separate breakers, because
+/// an origin that fails writes may still serve reads.
 public final class CircuitBreakerGroup {
   private final Map<IoOperationType, OriginCircuitBreaker> breakers =
       new EnumMap<>(IoOperationType.class);
 
-  /// @param slow an operation that takes longer is slow
   public CircuitBreakerGroup(Vertx vertx, RuntimeEnvironment env, String originId, Duration slow) {
     for (var operation : IoOperationType.values()) {
       if (operation != IoOperationType.PROBE) {
@@ -25,7 +24,7 @@ public final class CircuitBreakerGroup {
     }
   }
 
-  /// Probes are listings to them.
+  /// Probes map to the listing breaker.
   OriginCircuitBreaker of(IoOperationType operation) {
     return Objects.requireNonNull(
         breakers.get(operation == IoOperationType.PROBE ? IoOperationType.LIST : operation));
@@ -35,11 +34,11 @@ public final class CircuitBreakerGroup {
     breakers.values().forEach(breaker -> breaker.probed(nanos, regained));
   }
 
-  /// Which kinds do not get through as usual; null if all do.
+  /// Describes the first breaker that is not closed, or returns null.
   @Nullable String reason() {
     for (var entry : breakers.entrySet()) {
       if (!entry.getValue().isClosed()) {
-        return "it fails or dawdles at each " + entry.getKey().word();
+        return "circuit breaker open for " + entry.getKey().word() + " operations";
       }
     }
     return null;

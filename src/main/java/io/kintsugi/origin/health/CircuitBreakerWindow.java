@@ -3,25 +3,22 @@ package io.kintsugi.origin.health;
 import io.kintsugi.core.Pure;
 import java.util.Locale;
 
-/// Decides what a circuit breaker lets through, beyond failures in a row: it also closes the way to
-/// what answers too slowly, and lets no more than a few through until those went well.
+/// Immutable sliding-window state of a circuit breaker. It opens when at least half of the recent
+/// calls were slow or failed, and closes after [#TRIALS] successful trial calls.
 ///
-/// @param outcomes of the last calls, the newest in the lowest two bits: 1 well, 2 slow, 3 failed
-/// @param untilMillis when an open one lets the first through
-/// @param trying calls under way that the others wait for
-/// @param good of those that were let through to try
+/// @param outcomes two bits per call, with the newest in the lowest bits
+/// @param openUntilMillis when an open breaker admits its first trial call
 @Pure
 record CircuitBreakerWindow(
     State state, long outcomes, int calls, long untilMillis, int trying, int good) {
   static final CircuitBreakerWindow CLOSED = new CircuitBreakerWindow(State.CLOSED, 0, 0, 0, 0, 0);
 
-  /// So many of the last calls are looked at.
   static final int WINDOW = 20;
 
-  /// Fewer calls than this say nothing of a rate.
+  /// The failure rate is ignored below this number of calls.
   private static final int CALLS_MIN = 10;
 
-  /// So many may be under way at once while it is tried, and as many must go well.
+  /// While half-open, both the concurrency limit and the successes needed to close.
   static final int TRIALS = 3;
 
   private static final int BITS = 2;
@@ -49,7 +46,7 @@ record CircuitBreakerWindow(
     }
   }
 
-  /// Whether a call may go ahead, and how things stand then.
+  /// Whether a call may proceed, and the resulting state.
   record Admission(boolean admitted, CircuitBreakerWindow gate) {}
 
   Admission admit(long nowMillis) {
@@ -69,7 +66,7 @@ record CircuitBreakerWindow(
     };
   }
 
-  /// A call that was let through has ended, without a word on how the origin fares.
+  /// Releases the trial slot of an admitted call without recording an outcome.
   CircuitBreakerWindow left() {
     return state == State.HALF_OPEN
         ? new CircuitBreakerWindow(
@@ -77,9 +74,9 @@ record CircuitBreakerWindow(
         : this;
   }
 
-  /// An operation has shown something.
+  /// Records the outcome of an operation.
   ///
-  /// @param openMillis how long it stays open, if this opens it
+  /// @param openMillis how long the breaker stays open if this outcome opens it
   CircuitBreakerWindow saw(Outcome outcome, long nowMillis, long openMillis) {
     long seen = ((outcomes << BITS) | outcome.code) & ((1L << (BITS * WINDOW)) - 1);
     int counted = Math.min(WINDOW, calls + 1);
@@ -98,12 +95,11 @@ record CircuitBreakerWindow(
     };
   }
 
-  /// It stays open for a while, for whatever reason.
   CircuitBreakerWindow opened(long nowMillis, long openMillis) {
     return new CircuitBreakerWindow(State.OPEN, outcomes, calls, nowMillis + openMillis, 0, 0);
   }
 
-  /// The origin is well again, as far as probes can tell: a few may try.
+  /// Allows trial calls after a successful probe.
   CircuitBreakerWindow tried() {
     return state == State.OPEN
         ? new CircuitBreakerWindow(State.HALF_OPEN, 0, 0, untilMillis, 0, 0)

@@ -6,11 +6,12 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import org.jspecify.annotations.Nullable;
 
-/// What a look at the root of an origin for plain files showed.
+/// The result of probing the root directory of a file origin.
 public sealed interface FileOriginProbeResult {
-  /// The root is there.
+  /// The root exists.
   ///
-  /// @param renamed it is the place that was registered, which is told by another key now
+  /// @param legacyIdentity whether this is the registered root, but was registered under an older
+  ///     form of identity
   record Seen(String identity, StorageDriver.Space space, boolean renamed)
       implements FileOriginProbeResult {}
 
@@ -18,21 +19,21 @@ public sealed interface FileOriginProbeResult {
 
   record Failed(String reason) implements FileOriginProbeResult {}
 
-  /// This process may open no more files; the place itself may be well.
+  /// The process ran out of file descriptors. The backend may be healthy.
   record Starved(String reason) implements FileOriginProbeResult {}
 
-  /// What it says of the place that was registered.
+  /// Whether the probed root is the registered one.
   enum Verdict {
     OURS,
-    /// Another folder stands there: another disk, or none where one should be mounted.
+    /// A different directory is at the path, such as another disk or an empty mount point.
     FOREIGN,
-    /// Nobody can tell now.
+    /// The root could not be examined.
     UNREADABLE
   }
 
-  /// Looks; blocks.
+  /// Probes the root. Blocks.
   ///
-  /// @param root as it was registered; null: nobody has yet
+  /// @param registeredRoot the stored identity, or null if there is none yet
   static FileOriginProbeResult take(StorageDriver driver, @Nullable String root) {
     try {
       var identity = driver.identity().key();
@@ -47,9 +48,7 @@ public sealed interface FileOriginProbeResult {
     }
   }
 
-  /// What a look says of the place.
-  ///
-  /// @param root as it was registered; null: whatever is there is right
+  /// Compares the result with the registered root. Any root matches if none is registered.
   @Pure
   static Verdict judge(FileOriginProbeResult look, @Nullable String root) {
     return look instanceof Seen(var identity, _, _)
@@ -57,16 +56,15 @@ public sealed interface FileOriginProbeResult {
         : Verdict.UNREADABLE;
   }
 
-  /// Why it is not what it should be; null if it is.
+  /// Describes the problem, or returns null if the registered root was found.
   @Pure
   static @Nullable String reason(FileOriginProbeResult look, @Nullable String root) {
     return switch (look) {
       case Seen _ ->
           judge(look, root) == Verdict.OURS
               ? null
-              : "another folder stands where it was registered: is the right disk mounted? If this"
-                  + " is right, replace the origin";
-      case NoRoot() -> "its folder is not there; is it mounted?";
+              : "the root is a different directory than the registered one; mount the correct disk, or replace the origin if the change is intended";
+      case NoRoot() -> "the root directory does not exist; check that it is mounted";
       case Failed(var why) -> why;
       case Starved(var why) -> why;
     };

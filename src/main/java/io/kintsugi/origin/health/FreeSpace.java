@@ -3,10 +3,10 @@ package io.kintsugi.origin.health;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.placement.PlacementPolicy;
 
-/// Room on an origin as its last look found it, less what was written since.
+/// The free space of an origin at its last probe, minus the bytes written since.
 ///
-/// @param freeInodes -1 where nobody counts them
-/// @param full whether a look or a write found too little room for one shard more
+/// @param freeInodes -1 if the backend does not report inodes
+/// @param full whether a probe or write found too little space for another shard
 public record FreeSpace(long totalBytes, long freeBytes, long freeInodes, boolean full) {
   static final FreeSpace UNSEEN = new FreeSpace(0, 0, -1, false);
 
@@ -21,7 +21,7 @@ public record FreeSpace(long totalBytes, long freeBytes, long freeInodes, boolea
     return new FreeSpace(totalBytes, Math.max(0, freeBytes - writtenBytes), freeInodes, full);
   }
 
-  /// A write that found no room tells more than an older look at the free bytes.
+  /// Overrides the probed value after a write ran out of space.
   FreeSpace exhausted() {
     return new FreeSpace(totalBytes, 0, freeInodes, true);
   }

@@ -13,7 +13,8 @@ import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/// Keeps the health of one origin: what was met, what was made of it, when to look again.
+/// Schedules the probes of one origin and maintains its [HealthState], operator override, and
+/// recent errors and transitions.
 final class HealthMonitor {
   private static final int ERRORS_KEPT = 10;
   private static final int TRANSITIONS_KEPT = 20;
@@ -37,11 +38,10 @@ final class HealthMonitor {
   private long workFailures;
   private boolean closed;
 
-  /// An operator's word.
   private record Forced(HealthState.Word word, Instant until, RuntimeEnvironment.Timer end) {}
 
-  /// @param interval between probes of an origin that is well
-  /// @param probe looks at the origin now, and tells what it met
+  /// @param interval the time between probes of a healthy origin
+  /// @param probe starts a probe, whose result is passed to [#recordProbe]
   HealthMonitor(
       RuntimeEnvironment env, HealthThresholds rules, Supplier<Duration> interval, Runnable probe) {
     this.env = env;
@@ -62,10 +62,12 @@ final class HealthMonitor {
     return env.nanos() / 1_000_000;
   }
 
-  /// A probe has ended; tells whether it is well again, and was not.
+  /// Records a probe result, schedules the next probe and returns whether the origin just
+  /// recovered.
   ///
-  /// @param why null: it went well
-  /// @param spared it is not turned to as usual, so probes alone find out whether it could be
+  /// @param failure null if the probe succeeded
+  /// @param circuitOpen shortens the interval, because only probes can detect recovery without
+  ///     traffic
   boolean probed(@Nullable String why, long nanos, boolean spared) {
     var before = health.word();
     probes++;
@@ -83,12 +85,11 @@ final class HealthMonitor {
     return well && before != HealthState.Word.HEALTHY;
   }
 
-  /// Looks again before the usual time: nothing was learnt just now.
+  /// Schedules an early probe after an inconclusive one.
   void soon() {
     schedule(false);
   }
 
-  /// Looks at once: work has met something that only a probe can tell.
   void now() {
     next(Duration.ofMillis(1));
   }
@@ -99,7 +100,7 @@ final class HealthMonitor {
     next(HealthThresholds.jittered(pause, env.random().nextDouble()));
   }
 
-  /// Never looks again, not even when a probe that is under way ends.
+  /// Stops probing, even if a running probe completes later.
   void close() {
     closed = true;
     if (timer != null) {
@@ -124,7 +125,7 @@ final class HealthMonitor {
             });
   }
 
-  /// Work met a failure of the origin: it counts at once, and a probe looks what is wrong.
+  /// Counts a failed operation against the origin and triggers a probe.
   void workFailed(IoOperationType operation, KintsugiException failure) {
     workFailures++;
     note(operation, failure.code().name(), failure.text());
@@ -132,8 +133,8 @@ final class HealthMonitor {
     now();
   }
 
-  /// Work met a failure that may be of one thing there alone: it counts for nothing yet, and a
-  /// probe looks what is wrong.
+  /// Records a failure that may affect only one file. It triggers a probe but does not count
+  /// against the origin.
   void workDoubtful(IoOperationType operation, KintsugiException failure) {
     note(operation, failure.code().name(), failure.text());
     now();
@@ -150,9 +151,7 @@ final class HealthMonitor {
     }
   }
 
-  /// What others are told now; a change is remembered.
-  ///
-  /// @param hampered why it does not do all it should
+  /// Recomputes the reported status and records any transition.
   void settle(@Nullable String hampered) {
     var before = told;
     told = forced == null ? health.told(hampered != null) : forced.word();
@@ -168,21 +167,19 @@ final class HealthMonitor {
 
   private String why(@Nullable String hampered) {
     if (forced != null) {
-      return "an operator said so";
+      return "set by an operator";
     }
     var reason = health.reason();
     if (reason != null) {
       return reason;
     }
-    return hampered == null ? "it answers well" : hampered;
+    return hampered == null ? "probe succeeded" : hampered;
   }
 
-  /// Why it is not healthy.
-  ///
-  /// @param hampered why it does not do all it should
+  /// Explains the reported status, or returns null if the origin is healthy without an override.
   @Nullable String reason(@Nullable String hampered) {
     if (forced != null) {
-      return "an operator said so, until " + forced.until();
+      return "set by an operator until " + forced.until();
     }
     return health.reason() != null ? health.reason() : hampered;
   }
@@ -191,8 +188,8 @@ final class HealthMonitor {
     return told;
   }
 
-  /// @param word null: what is measured counts again
-  /// @param changed called when the time of this word is over
+  /// @param status null to clear the override
+  /// @param onChanged called immediately and again when the override expires
   void force(HealthState.@Nullable Word word, @Nullable Instant until, Runnable changed) {
     if (forced != null) {
       forced.end().cancel();

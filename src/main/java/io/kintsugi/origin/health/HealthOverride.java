@@ -15,12 +15,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// An operator's word on the health of an origin. The catalog keeps it until its time is over, so
-/// that a next life of this node goes by it as well.
+/// Applies an operator's health override to an origin and stores it in the catalog, so that it
+/// survives restarts until it expires.
 public final class HealthOverride {
   private static final Logger LOG = LoggerFactory.getLogger(HealthOverride.class);
 
-  /// What is forced for longer is forgotten by people.
+  /// Limits the effect of an override that the operator forgets to clear.
   private static final Duration MAX = Duration.ofDays(30);
 
   private static final Duration ASK_AGAIN = Duration.ofSeconds(5);
@@ -28,7 +28,7 @@ public final class HealthOverride {
   private final RuntimeEnvironment env;
   private final MonitoredOrigin origin;
 
-  /// Whether it is known what an earlier life was told.
+  /// Prevents a delayed restore from overwriting a newer override.
   private boolean known;
 
   public HealthOverride(RuntimeEnvironment env, MonitoredOrigin origin) {
@@ -36,8 +36,8 @@ public final class HealthOverride {
     this.origin = origin;
   }
 
-  /// Goes by what an earlier life was told. A catalog that does not answer stops nobody: it is
-  /// asked again until it does.
+  /// Loads the stored override. If the catalog is unavailable, succeeds anyway and retries in the
+  /// background.
   public Future<HealthOverride> recall() {
     var id = origin.state().id();
     return env.bus()
@@ -51,17 +51,17 @@ public final class HealthOverride {
         })
         .recover(cause -> {
           LOG.debug(
-              "origin={} forced health not read: {}", id, KintsugiException.from(cause).text());
+              "Failed to load health override origin={} error={}", id, KintsugiException.from(cause).text());
           env.after(ASK_AGAIN, this::recall);
           return Future.succeededFuture(this);
         });
   }
 
-  /// A word whose time was over while nobody served the origin is none.
+  /// Ignores an override that expired while the origin was not running.
   private void apply(ForcedWord found) {
     var until = found.until();
     if (found.state() != null && until != null && until.isAfter(env.clock().instant())) {
-      LOG.info("origin={} forced={} until={}", found.originId(), found.state(), until);
+      LOG.info("Health override restored origin={} state={} until={}", found.originId(), found.state(), until);
       origin.vitals().force(word(found.state()), until);
     }
   }
@@ -73,7 +73,7 @@ public final class HealthOverride {
     var now = env.clock().instant();
     if (state != null && (until == null || !until.isAfter(now) || until.isAfter(now.plus(MAX)))) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "until must lie within the next 30 days", "field", "until");
+          FailureCode.INVALID_REQUEST, "until must be within the next 30 days", "field", "until");
     }
     return env.bus()
         .request(
@@ -81,7 +81,7 @@ public final class HealthOverride {
             new ForcedWord(wanted.originId(), state, until))
         .map(_ -> {
           known = true;
-          LOG.info("origin={} forced={} until={}", wanted.originId(), state, until);
+          LOG.info("Health override set origin={} state={} until={}", wanted.originId(), state, until);
           origin.vitals().force(word, until);
           return origin.health();
         });

@@ -5,7 +5,7 @@ import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
 import io.kintsugi.contract.origin.OriginHealthContract.Work;
 import io.kintsugi.origin.runtime.OriginIoExecutor;
 
-/// Puts together all figures of the health of one origin.
+/// Assembles the detailed health report of an origin.
 final class HealthReportBuilder {
   private HealthReportBuilder() {}
 

@@ -4,17 +4,16 @@ import io.kintsugi.core.Pure;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/// How well an origin answers, from what probes and ordinary work met. Work makes it ill as probes
-/// do, and at once; only probes, in a row and after some calm, make it well again.
+/// Immutable health state machine of an origin. Failed probes and failed operations both count
+/// immediately. Recovery requires consecutive successful probes and the end of the cooldown.
 ///
-/// @param word hampered or not, this is how it answers
-/// @param probeFailures in a row
-/// @param workFailures in a row
-/// @param successes of probes in a row, since the last failure of any kind
-/// @param ejections how often it stopped being well lately
-/// @param sinceMillis when it came to be as it is
-/// @param failedMillis when it last failed
-/// @param reason of the last failure; null when well
+/// @param status the measured status, ignoring impairments such as a full disk
+/// @param probeFailures consecutive failed probes
+/// @param operationFailures consecutive failed operations
+/// @param successes successful probes since the last failure of either kind
+/// @param ejections how often the origin recently stopped being healthy
+/// @param sinceMillis the time of the last status change
+/// @param reason the last failure, or null if healthy
 @Pure
 public record HealthState(
     Word word,
@@ -27,7 +26,7 @@ public record HealthState(
     @Nullable String reason) {
   static final HealthState UNKNOWN = new HealthState(Word.UNKNOWN, 0, 0, 0, 0, 0, 0, null);
 
-  /// In words, best first. Unknown is treated as degraded, and is never healthy.
+  /// The health of an origin, from best to worst. Unknown never counts as healthy.
   public enum Word {
     HEALTHY,
     DEGRADED,
@@ -69,14 +68,14 @@ public record HealthState(
         next, probes, work, 0, times, next == word ? sinceMillis : nowMillis, nowMillis, why);
   }
 
-  /// Of the times that it stopped being well, those that being well since has not outweighed.
+  /// Subtracts one ejection for each decay period spent healthy.
   private int remembered(HealthThresholds rules, long nowMillis) {
     long forgotten = (nowMillis - sinceMillis) / rules.forget().toMillis();
     return (int) Math.max(0, ejections - forgotten);
   }
 
-  /// That the marker can be read does not outweigh work that failed just before; but where no work
-  /// comes any more, because it is unhealthy, nothing else could.
+  /// Until the origin recovers, a successful probe clears operation failures only if the origin is
+  /// unhealthy, because it then receives no operations that could clear them.
   HealthState probeSucceeded(HealthThresholds rules, long nowMillis) {
     int row = successes + 1;
     boolean isWell = word == Word.HEALTHY;
@@ -97,7 +96,6 @@ public record HealthState(
             word, probeFailures, 0, successes, ejections, sinceMillis, failedMillis, reason);
   }
 
-  /// When it will have been calm for long enough, if it does not fail again.
   long calmMillis(HealthThresholds rules) {
     return failedMillis + rules.calm(ejections).toMillis();
   }
@@ -106,9 +104,7 @@ public record HealthState(
     return word != Word.HEALTHY && word != Word.UNKNOWN && nowMillis < calmMillis(rules);
   }
 
-  /// What others are told.
-  ///
-  /// @param hampered it answers, but does not do all it should (full, read-only, slow)
+  /// Reports a healthy origin as degraded if it is impaired (full, read-only or slow).
   Word told(boolean hampered) {
     return word == Word.HEALTHY && hampered ? Word.DEGRADED : word;
   }

@@ -3,16 +3,15 @@ package io.kintsugi.origin.health;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 
-/// By which numbers an origin of one kind is judged.
+/// The thresholds that determine the health of one kind of origin.
 ///
-/// @param fall failures in a row that make it unhealthy
-/// @param rise successful probes in a row that make it well again
-/// @param calm without any failure that an origin needs before it is well again, once it has
-///   stopped being well for the second time; ten times as long each further time
-/// @param calmMax more than this is never asked for
-/// @param forget so long well, and one of those times is forgotten
-/// @param slow an operation that takes longer is slow
-/// @param recheck between probes while it is not well
+/// @param fall consecutive failures that make an origin unhealthy
+/// @param rise consecutive successful probes that make it healthy again
+/// @param cooldown the failure-free time required after the second ejection; grows tenfold with
+///     each further one
+/// @param ejectionDecay the healthy time after which one ejection no longer counts
+/// @param slowThreshold the latency above which an operation counts as slow
+/// @param recheckInterval the time between probes of an origin that is not healthy
 public record HealthThresholds(
     int fall,
     int rise,
@@ -21,7 +20,7 @@ public record HealthThresholds(
     Duration forget,
     Duration slow,
     Duration recheck) {
-  /// A disk that fails once is to be left alone; a network forgets a packet now and then.
+  /// One error is significant on a local disk, whereas networks have transient failures.
   static final HealthThresholds LOCAL = usual(1, 1, 1, 1_000);
 
   static final HealthThresholds REMOTE = usual(3, 2, 10, 5_000);
@@ -44,9 +43,8 @@ public record HealthThresholds(
     return kind.equals("local") ? LOCAL : REMOTE;
   }
 
-  /// The usual ones, but for what a verticle's configuration says: under `health`, by kind of
-  /// origin (or `remote` for all but `local`, where the kind says nothing): `fall`, `rise`,
-  /// `calmMillis`, `calmMaxMillis`, `forgetMillis`, `slowMillis`, `recheckMillis`.
+  /// Overrides the defaults with `health.remote` (unless the kind is `local`) and then with
+  /// `health.<kind>` from the verticle's configuration.
   public static HealthThresholds parse(JsonObject config, String kind) {
     var usual = of(kind);
     var health = config.getJsonObject("health", new JsonObject());
@@ -77,16 +75,16 @@ public record HealthThresholds(
     return value;
   }
 
-  /// So many nodes and origins do not probe in step.
+  /// Randomizes a delay so that probes do not synchronize.
   ///
   /// @param random from 0 to 1
   static Duration jittered(Duration pause, double random) {
     return Duration.ofNanos((long) (pause.toNanos() * (1 - JITTER + 2 * JITTER * random)));
   }
 
-  /// How long without a failure it must have been.
+  /// Returns the failure-free time required for recovery.
   ///
-  /// @param ejections how often it stopped being well lately, this time among them
+  /// @param ejections recent ejections, including the current one
   Duration calm(int ejections) {
     if (ejections <= 1) {
       return Duration.ZERO;

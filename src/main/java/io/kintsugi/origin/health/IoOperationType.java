@@ -2,7 +2,7 @@ package io.kintsugi.origin.health;
 
 import java.util.Locale;
 
-/// What is asked of an origin, as far as its health tells kinds apart.
+/// The operation categories that health tracking and circuit breakers distinguish.
 public enum IoOperationType {
   READ,
   WRITE,

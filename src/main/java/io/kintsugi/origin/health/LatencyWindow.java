@@ -2,11 +2,11 @@ package io.kintsugi.origin.health;
 
 import java.util.Arrays;
 
-/// How long the last operations took.
+/// Computes latency percentiles over the last 100 operations of an origin.
 final class LatencyWindow {
   private static final int SAMPLES = 100;
 
-  /// What is said before anything was measured.
+  /// Reported until the first sample arrives.
   private static final double UNMEASURED_MILLIS = 10;
 
   private static final double NANOS_PER_MILLI = 1e6;
@@ -32,7 +32,7 @@ final class LatencyWindow {
     return (int) Math.min(count, SAMPLES);
   }
 
-  /// The smallest time that this share of the operations did not exceed.
+  /// Returns the nearest-rank percentile for a quantile in (0, 1].
   double millis(double share) {
     if (count == 0) {
       return UNMEASURED_MILLIS;

@@ -8,7 +8,8 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What an origin that answers can do now, and what it cannot.
+/// Tracks the conditions that restrict an origin: full, read-only, misconfigured, hung or in safe
+/// mode.
 public final class OriginCapabilities {
   private final OriginIoExecutor threads;
   private final OriginIoExecutor probes;
@@ -18,10 +19,9 @@ public final class OriginCapabilities {
   private boolean misconfigured;
   private @Nullable String braked;
 
-  /// Why it could not be asked since it was probed last, which is not its fault.
+  /// A problem outside the backend that has prevented access since the last probe, or null.
   private @Nullable String starved;
 
-  /// When an ordinary operation went well last.
   private long workedNanos;
 
   OriginCapabilities(
@@ -31,7 +31,7 @@ public final class OriginCapabilities {
     this.breakers = breakers;
   }
 
-  /// Takes note of what a look showed.
+  /// Applies the probe result of a shard origin.
   public void look(Standing before, Standing found, long reserveBytes) {
     braked = found.braked(before, braked);
     starved = null;
@@ -43,9 +43,9 @@ public final class OriginCapabilities {
     }
   }
 
-  /// Takes note of what a look at plain files showed, where nobody needs room.
+  /// Applies the probe result of a file origin, which is never marked full.
   ///
-  /// @param space null: it could not be seen
+  /// @param space null if unknown
   public void look(boolean foreign, StorageDriver.@Nullable Space space) {
     starved = null;
     misconfigured = foreign;
@@ -54,8 +54,7 @@ public final class OriginCapabilities {
     }
   }
 
-  /// Nobody could ask it, so nothing is known that is new: it is as well as it was, and no better
-  /// than degraded.
+  /// Caps the reported health at degraded without counting a failure.
   void starve(String why) {
     starved = why;
   }
@@ -92,8 +91,8 @@ public final class OriginCapabilities {
     braked = why;
   }
 
-  /// Nothing comes back from it: every thread waits past its deadline, or a probe does and no work
-  /// has gone well since.
+  /// Returns whether all I/O threads are past their deadline, or a probe is and no operation has
+  /// succeeded since.
   public boolean isHung() {
     return threads.isStuck() || (probes.stuck() > 0 && workedNanos < probes.stuckSinceNanos());
   }
@@ -119,23 +118,22 @@ public final class OriginCapabilities {
     return flags;
   }
 
-  /// Why it does not do all it should, though it answers; null if it does. While something hangs,
-  /// that its marker can be read does not make it well.
+  /// Describes the most severe restriction, or returns null if there is none.
   @Nullable String hampered() {
     if (threads.stuck() > 0) {
-      return threads.stuck() + " operations hang";
+      return threads.stuck() + " operations are hung";
     }
     if (isHung()) {
-      return "it hangs";
+      return "the backend is not responding";
     }
     if (braked != null) {
-      return "it is braked: " + braked;
+      return "in safe mode: " + braked;
     }
     if (readOnly) {
-      return "it takes no writes";
+      return "the backend is read-only";
     }
     if (room.full()) {
-      return "it is full";
+      return "the backend is full";
     }
     return starved == null ? breakers.reason() : starved;
   }

@@ -14,14 +14,14 @@ import java.time.Duration;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/// Keeps operations of one kind from an origin that fails at them or dawdles, so that they go
-/// elsewhere at once. Failures in a row are counted by a circuit breaker, everything else is
-/// decided by a [CircuitBreakerWindow].
+/// Rejects one type of operation on a failing or slow origin, so that callers fail over
+/// immediately. A Vert.x circuit breaker counts consecutive failures; a [CircuitBreakerWindow]
+/// tracks rates and trial calls.
 final class OriginCircuitBreaker {
   private static final int FAILURES_MAX = 5;
   private static final Duration OPEN = Duration.ofSeconds(2);
 
-  /// A little longer, so that the circuit breaker has half opened by then.
+  /// Slightly longer, so that the Vert.x breaker is half-open by then.
   private static final long GATE_MILLIS = OPEN.toMillis() + 100;
 
   private final Vertx vertx;
@@ -32,10 +32,10 @@ final class OriginCircuitBreaker {
   private CircuitBreaker circuit;
   private CircuitBreakerWindow gate = CircuitBreakerWindow.CLOSED;
 
-  /// The last failure that was the origin's own; others are those of whoever asked.
+  /// The last failure attributed to the origin. Failures caused by callers do not count.
   private @Nullable KintsugiException told;
 
-  /// It has not failed lately, however slow it is.
+  /// True if there were no recent failures, only slow calls.
   private boolean onlySlow = true;
 
   private long refused;
@@ -68,7 +68,7 @@ final class OriginCircuitBreaker {
 
   <T> Future<T> run(Supplier<Future<T>> work) {
     if (operation == IoOperationType.WRITE && onlySlow && !isClosed()) {
-      // Whoever places writes turns to others first, so this one comes because they do not suffice.
+      // Placement prefers other origins, so this write has no alternative.
       return work.get();
     }
     var admission = gate.admit(nowMillis());
@@ -82,7 +82,7 @@ final class OriginCircuitBreaker {
           gate = gate.left();
           agree();
           if (done.succeeded() && operation == IoOperationType.LIST) {
-            // Those of other kinds tell how long they took.
+            // Other operation types report their own latency.
             saw(CircuitBreakerWindow.Outcome.WELL);
           }
         })
@@ -95,20 +95,19 @@ final class OriginCircuitBreaker {
     return Future.failedFuture(
         KintsugiException.of(
             FailureCode.UNAVAILABLE,
-            "origin %s failed or dawdled at each %s lately and is spared for a moment"
+            "Circuit breaker open for origin %s (operation %s); retry shortly"
                 .formatted(originId, operation.word()),
             "what",
             "origin"));
   }
 
-  /// An operation of this kind took so long.
+  /// Records a successful operation and returns whether it was slow.
   boolean took(long nanos) {
     boolean dawdled = nanos > slow.toNanos();
     saw(dawdled ? CircuitBreakerWindow.Outcome.SLOW : CircuitBreakerWindow.Outcome.WELL);
     return dawdled;
   }
 
-  /// The origin failed at one of this kind.
   void failed(KintsugiException failure) {
     told = failure;
     saw(CircuitBreakerWindow.Outcome.FAILED);
@@ -130,7 +129,7 @@ final class OriginCircuitBreaker {
     agree();
   }
 
-  /// What the circuit breaker has counted is as good a reason as what the gate has.
+  /// Opens the window if the Vert.x breaker has opened.
   private void agree() {
     if (gate.state() != CircuitBreakerWindow.State.OPEN
         && circuit.state() == CircuitBreakerState.OPEN) {
@@ -139,15 +138,15 @@ final class OriginCircuitBreaker {
     }
   }
 
-  /// A probe went well. Where nobody comes any more because this is open, probes are the only ones
-  /// to find out that it need not be.
+  /// Counts a probe as a trial call, since an origin with an open breaker may receive no other
+  /// traffic.
   ///
-  /// @param regained the origin has just become well again: its time need not be waited for
+  /// @param recovered whether the origin just became healthy, which ends the open period early
   void probed(long nanos, boolean regained) {
     if (gate.state() == CircuitBreakerWindow.State.OPEN
         && (regained || nowMillis() >= gate.untilMillis())) {
       gate = gate.tried();
-      // One that is open cannot be told to close.
+      // An open Vert.x breaker cannot be reset, so replace it.
       circuit.close();
       circuit = circuit();
     }

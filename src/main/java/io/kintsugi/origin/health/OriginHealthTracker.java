@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/// How one origin fares, whatever lies on it: what probes and work met, what is let through, and
-/// what others are told.
+/// Feeds the probe and I/O results of one origin into its health monitor, circuit breakers and
+/// latency window, and publishes the resulting state.
 public final class OriginHealthTracker {
   private final RuntimeEnvironment env;
   private final OriginConfig.Member member;
@@ -26,8 +26,8 @@ public final class OriginHealthTracker {
   private final OriginStatePublisher news;
   private Instant lastCheck = Instant.EPOCH;
 
-  /// @param probe looks at the origin now, and tells what it met
-  /// @param listener called when there is news
+  /// @param probe starts a probe, whose result is passed to [#recordProbe]
+  /// @param listener called when the state may have changed
   public OriginHealthTracker(OriginContext means, Runnable probe, Runnable listener) {
     env = means.env();
     member = means.member();
@@ -49,26 +49,23 @@ public final class OriginHealthTracker {
     return monitor.told();
   }
 
-  /// Why it is not healthy; null if it is.
+  /// Explains why the origin is not healthy, or returns null.
   public @Nullable String reason() {
     return monitor.reason(fitness.hampered());
   }
 
-  /// Tells how it is now.
   public void tell() {
     monitor.settle(fitness.hampered());
     news.tell();
   }
 
-  /// A look showed something, for good or ill.
   public void looked() {
     lastCheck = env.clock().instant();
   }
 
-  /// A look has come to its end. While something hangs, that the root can be seen does not make it
-  /// well.
+  /// Records a probe result. A probe counts as failed while any I/O thread is stuck.
   ///
-  /// @param fault null: nothing is wrong
+  /// @param failure null if the probe succeeded
   public void probed(@Nullable String fault, long nanos) {
     var why = threads.stuck() > 0 ? fitness.hampered() : fault;
     var before = monitor.health();
@@ -87,30 +84,29 @@ public final class OriginHealthTracker {
     monitor.close();
   }
 
-  /// Nothing can be learnt of it now, which is not its fault.
+  /// Records that a problem outside the backend, such as exhausted file descriptors, prevented
+  /// access.
   public void starved(String why) {
     fitness.starve(why);
     monitor.soon();
     tell();
   }
 
-  /// One operation as the breaker of its kind lets it through.
   public <T> Future<T> guarded(IoOperationType operation, Supplier<Future<T>> work) {
     return breakers.of(operation).run(work);
   }
 
-  /// Work met a failure of the origin.
+  /// Counts a failure against the origin's health and circuit breaker.
   public void suspect(IoOperationType operation, KintsugiException failure) {
     breakers.of(operation).failed(failure);
     monitor.workFailed(operation, failure);
   }
 
-  /// Work met a failure that may be of one thing there alone.
+  /// Records a failure that may affect only one file, and triggers a probe.
   public void doubt(IoOperationType operation, KintsugiException failure) {
     monitor.workDoubtful(operation, failure);
   }
 
-  /// Work got no answer before its deadline.
   public void timedOut(IoOperationType operation, KintsugiException failure) {
     latency.add(threads.deadlineNanos(), true);
     suspect(operation, failure);
@@ -134,17 +130,11 @@ public final class OriginHealthTracker {
     news.tellSoon();
   }
 
-  /// An operator's word, which goes before what is measured.
-  ///
-  /// @param word null: what is measured counts again
+  /// Overrides the measured health. A null status clears the override.
   void force(HealthState.@Nullable Word word, @Nullable Instant until) {
     monitor.force(word, until, this::tell);
   }
 
-  /// The origin as others are to see it.
-  ///
-  /// @param marker one of the words of its kind
-  /// @param more flags beyond those that are seen here
   public OriginState state(
       String marker, @Nullable String incarnation, boolean writable, List<String> more) {
     var room = fitness.room();
@@ -172,7 +162,6 @@ public final class OriginHealthTracker {
         flags);
   }
 
-  /// All figures of its health.
   public OriginHealth report(OriginState state) {
     return HealthReportBuilder.of(state, monitor, latency, threads, breakers);
   }

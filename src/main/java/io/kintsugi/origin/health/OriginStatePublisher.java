@@ -3,9 +3,9 @@ package io.kintsugi.origin.health;
 import io.kintsugi.core.RuntimeEnvironment;
 import java.time.Duration;
 
-/// Tells how an origin is: at once where it matters, else a moment later and together.
+/// Notifies a listener of state changes, either immediately or coalesced after a short delay.
 final class OriginStatePublisher {
-  /// Changes of latency and room are told this much later.
+  /// The delay for changes of latency and free space.
   private static final Duration DELAY = Duration.ofSeconds(1);
 
   private final RuntimeEnvironment env;

@@ -13,12 +13,11 @@ import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// What an origin showed when it was looked at: its marker, its room, whether it takes writes.
+/// The result of probing a shard origin: its marker, free space and writability.
 ///
-/// @param identity of the root; null if it could not be told
-/// @param space null if it could not be told
-/// @param writable whether a shard could be made, as far as can be told
-/// @param hasObjects the folder of all leaves is there
+/// @param identity the identity of the root directory, or null if unknown
+/// @param space null if unknown
+/// @param hasObjects whether the `objects` directory exists
 public record ShardOriginProbeResult(
     StorageDriver.@Nullable Identity identity,
     Seen seen,
@@ -28,7 +27,7 @@ public record ShardOriginProbeResult(
   private static final Set<String> FAMILIAR =
       Set.of(StoragePaths.OBJECTS, PackName.DIRECTORY, "journal");
 
-  /// Made by the file system itself, in the root of every disk.
+  /// Created by the file system, so a root that contains only this is empty.
   private static final String LOST_AND_FOUND = "lost+found";
 
   public static ShardOriginProbeResult failed(String reason) {
@@ -39,12 +38,12 @@ public record ShardOriginProbeResult(
     return new ShardOriginProbeResult(null, seen, null, false, false);
   }
 
-  /// Why nothing was seen, if that is not the place's fault; else null.
+  /// Returns the error if the probe ran out of file descriptors, and otherwise null.
   public @Nullable String starved() {
     return seen instanceof Seen.Starved(var reason) ? reason : null;
   }
 
-  /// Looks; blocks.
+  /// Probes the origin. Blocks.
   public static ShardOriginProbeResult take(StorageDriver driver, Function<byte[], Seen> judge) {
     try {
       var identity = driver.identity();

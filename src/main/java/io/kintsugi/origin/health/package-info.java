@@ -1,4 +1,5 @@
-/// Describe this package.
+/// Tracks the health of origins with probes, failure thresholds, circuit breakers and operator
+/// overrides.
 @NullMarked
 package io.kintsugi.origin.health;
 

@@ -11,16 +11,14 @@ import io.kintsugi.format.PackRecord;
 import java.nio.ByteBuffer;
 import java.util.List;
 
-/// The one pack that grows. Its places are given away on the verticle's context; its bytes are
-/// written by one thread at a time.
+/// The pack file that an origin currently appends to. Offsets are allocated on the event loop, and
+/// one I/O thread at a time writes the data.
 public final class ActivePack {
-  /// Nothing more goes into a pack that it would make longer than this.
   public static final long MAX_BYTES = 64L << 20;
 
-  /// Records are gathered up to this size before the operating system is asked.
+  /// Records are buffered up to this size per write call.
   private static final int STAGING_BYTES = 1 << 20;
 
-  /// A record and its place.
   record Placed(PendingPackRecord record, PackLocation place) {}
 
   private final String name;
@@ -30,7 +28,7 @@ public final class ActivePack {
   private final ByteBuffer staging = ByteBuffer.allocateDirect(STAGING_BYTES);
   private long endOffset;
 
-  /// A thread is writing, or hangs in it: closing the file would hang as well.
+  /// True while a thread is writing. If that thread hangs, closing the file would hang too.
   private volatile boolean busy;
 
   private ActivePack(
@@ -41,8 +39,7 @@ public final class ActivePack {
     this.file = file;
   }
 
-  /// Makes the next pack of a session, its name flushed, and that of its folder, which it may just
-  /// have made; blocks.
+  /// Creates a pack and makes its name and the pack directory durable. Blocks.
   static ActivePack create(StorageDriver driver, WriteSession.Hold hold) throws DriverException {
     var id = hold.first();
     var name = new PackName(id.session(), id.counter()).path();
@@ -78,15 +75,15 @@ public final class ActivePack {
     return endOffset + recordBytes <= MAX_BYTES;
   }
 
-  /// The next free place; it is never given away again.
+  /// Reserves the next aligned range. Ranges are never reused.
   Placed place(PendingPackRecord record) {
     long offset = endOffset;
     endOffset = PackRecord.aligned(offset + record.sizeBytes());
     return new Placed(record, new PackLocation(name, offset, record.sizeBytes()));
   }
 
-  /// Writes records that lie one behind the other, and flushes them; blocks. Closes the file if
-  /// that fails: nothing more may be told of this pack then.
+  /// Writes and flushes contiguous records. On failure the file is closed and no further record may
+  /// be acknowledged. Blocks.
   void append(List<Placed> batch) throws DriverException {
     boolean done = false;
     busy = true;
@@ -95,10 +92,10 @@ public final class ActivePack {
       CrashPoint.PACK_WRITTEN.pass();
       file.flush();
       CrashPoint.PACK_FLUSHED.pass();
-      // A disk that was taken away still takes the bytes of a file that is open.
+      // An open file still accepts writes after it is unlinked or its disk is unmounted.
       if (driver.sizeOf(name) < end) {
         throw new DriverException(
-            new DriverError.Io(name, "not found under its name after a flush"));
+            new DriverError.Io(name, "file is missing or truncated after a flush"));
       }
       done = true;
     } finally {

@@ -3,24 +3,24 @@ package io.kintsugi.origin.pack;
 import io.kintsugi.core.Pure;
 import java.time.Duration;
 
-/// How many write to the packs of an origin at the same time, and so whether a flush should wait
-/// for more of them. Each asker has one question under way at most; left alone they take turns,
-/// with a flush each.
+/// Decides how long to delay a pack fsync so that concurrent writers can share it (group commit).
 ///
-/// @param asking questions that are not answered yet
-/// @param waiting those of them for which no flush was begun
-/// @param expected as many were not answered at once, lately
-/// @param misses flushes in a row that left with fewer than that
+/// Each writer has at most one request in flight. Without a delay, writers alternate and each pays
+/// for its own fsync.
+///
+/// @param inFlight requests without a response
+/// @param waiting requests whose flush has not started
+/// @param expectedWriters the recent peak of `inFlight`
+/// @param misses consecutive flushes that covered fewer requests than expected
 @Pure
 record GroupCommitPolicy(int asking, int waiting, int expected, int misses) {
   static final GroupCommitPolicy NONE = new GroupCommitPolicy(0, 0, 0, 0);
 
   private static final long TIMEOUT_MILLIS_MAX = 8;
 
-  /// After so many one asker is taken to have gone.
+  /// After this many misses, one writer fewer is expected.
   private static final int MISSES_MAX = 4;
 
-  /// So much is worth a flush of its own.
   private static final long ENOUGH_BYTES = 1 << 20;
 
   GroupCommitPolicy asked() {
@@ -38,8 +38,8 @@ record GroupCommitPolicy(int asking, int waiting, int expected, int misses) {
     return new GroupCommitPolicy(asking - 1, Math.min(waiting, asking - 1), expected, misses);
   }
 
-  /// How long the question that has just come may wait. One that brings few records tells of few
-  /// clients, who would only be held up.
+  /// Returns how long a new request may wait. A request with few records indicates light load,
+  /// where waiting only adds latency.
   Duration patience(int records, long sizeBytes) {
     return waiting >= expected || sizeBytes >= ENOUGH_BYTES
         ? Duration.ZERO

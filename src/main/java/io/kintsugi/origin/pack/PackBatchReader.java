@@ -19,7 +19,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Many records read by one thread in one go, each pack opened once.
+/// Reads a batch of packed records in one I/O task, opening each pack once.
 public final class PackBatchReader {
   private static final long REQUEST_BYTES_MAX = 4L << 20;
   private static final InlineBytes NOTHING = InlineBytes.of(new byte[0]);
@@ -38,7 +38,7 @@ public final class PackBatchReader {
       bytes += Math.min(place.sizeBytes(), REQUEST_BYTES_MAX + 1);
     }
     if (bytes > REQUEST_BYTES_MAX) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "more than 4 MiB of records at once");
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Cannot read more than 4 MiB of records in one request");
     }
     origin.requireReadable(request.incarnation());
     return origin

@@ -6,11 +6,11 @@ import java.util.LinkedHashMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// Packs that are kept open for reading, the last used ones: a small GET then costs one read.
+/// An LRU cache of reference-counted read handles for packs, so that a small GET costs one read and
+/// no open.
 public final class PackHandleCache {
   static final int MAX_OPEN = 64;
 
-  /// A pack that is open.
   public static final class Handle {
     private final String pack;
     private final StorageDriver.Reading file;
@@ -29,17 +29,17 @@ public final class PackHandleCache {
 
   private final Consumer<StorageDriver.Opened> release;
 
-  /// Counts the places that stood behind the origin: what was opened in one is kept for no other.
+  /// Incremented when the backend changes. Files opened in an earlier generation are not cached.
   private int place;
 
   private final LinkedHashMap<String, Handle> open = new LinkedHashMap<>(2 * MAX_OPEN, 0.75f, true);
 
-  /// @param release closes what nobody reads any more
+  /// @param closer closes an evicted file once it has no readers
   PackHandleCache(Consumer<StorageDriver.Opened> release) {
     this.release = release;
   }
 
-  /// The handle of a pack that is open, to be given back; null if it is not.
+  /// Returns the cached handle, which the caller must release, or null.
   public @Nullable Handle lend(String pack) {
     var handle = open.get(pack);
     if (handle != null) {
@@ -52,7 +52,7 @@ public final class PackHandleCache {
     return place;
   }
 
-  /// Keeps a pack that was opened in a place, and lends it.
+  /// Caches a newly opened pack and returns a handle that the caller must release.
   public Handle keep(String pack, StorageDriver.Reading file, int openedIn) {
     var handle = new Handle(pack, file);
     handle.readers = 1;
@@ -75,14 +75,14 @@ public final class PackHandleCache {
     closeIfIdle(handle);
   }
 
-  /// Opens the pack anew for whoever comes next.
+  /// Evicts a handle, so that the next reader reopens the pack.
   public void forget(Handle handle) {
     if (open.remove(handle.pack, handle)) {
       drop(handle);
     }
   }
 
-  /// A pack that goes away gives its space back only once nobody has it open.
+  /// Evicts a pack that is being removed. Its space is freed only when it is closed.
   public void close(String pack) {
     var handle = open.remove(pack);
     if (handle != null) {
@@ -90,7 +90,7 @@ public final class PackHandleCache {
     }
   }
 
-  /// Another place stands behind the origin.
+  /// Evicts all handles and starts a new generation.
   void moved() {
     place++;
     var all = new ArrayList<>(open.values());

@@ -7,8 +7,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 
-/// Counts what goes into the packs of one origin; told about once a second while there is anything
-/// to tell.
+/// Counts the pack writes of one origin and publishes the increments at most once per second.
 final class PackMetrics {
   private static final Duration TELL_DELAY = Duration.ofSeconds(1);
 
@@ -21,14 +20,13 @@ final class PackMetrics {
     labels = "{origin=\"" + originId + "\"}";
   }
 
-  /// Records that shared one flush.
   void flushed(int records, long bytes) {
     add("pack_flushes_total", 1);
     add("pack_records_total", records);
     add("pack_bytes_total", bytes);
   }
 
-  /// A pack that was given up because a write or a flush failed.
+  /// Counts a pack that was abandoned after a failed write or flush.
   void poisoned() {
     add("pack_failures_total", 1);
   }

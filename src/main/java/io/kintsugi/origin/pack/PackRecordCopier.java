@@ -44,9 +44,9 @@ import java.util.List;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// Copies what lives in one pack into another one. Each shard is read once, from the disk; the very
-/// bytes that were verified, with the digest of the whole, are the ones that are written, and count
-/// once they were read back.
+/// Copies live records to the active pack during compaction. Each record is read once, bypassing
+/// the page cache, and exactly the verified bytes are written. A copy counts only after it has been
+/// read back.
 public final class PackRecordCopier {
   private static final long BYTES_MAX = 4L << 20;
 
@@ -55,7 +55,7 @@ public final class PackRecordCopier {
   private final List<Copy> copies = new ArrayList<>();
   private final Function<WriteRecords, Future<List<RecordWritten>>> writer;
 
-  /// A shard on its way.
+  /// The progress of one record.
   private static final class Copy {
     final ShardName name;
     final PackLocation place;
@@ -72,7 +72,6 @@ public final class PackRecordCopier {
       ShardHandle.requirePlace(place);
     }
 
-    /// The copy, where it was written.
     ExpectedRecord expected() {
       var at = requireNonNull(requireNonNull(written).packed());
       return new ExpectedRecord(name.path(), at.offset(), at.sizeBytes(), footerSha256);
@@ -98,10 +97,10 @@ public final class PackRecordCopier {
       bytes += record.sizeBytes();
     }
     if (bytes > BYTES_MAX) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "more than 4 MiB of shards at once");
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Cannot copy more than 4 MiB of records in one request");
     }
     if (packs.isOpen(request.pack())) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, request.pack() + " is being written");
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Cannot compact " + request.pack() + ": the pack is being written");
     }
     origin.requireWritable(request.incarnation());
     var copying =
@@ -141,7 +140,7 @@ public final class PackRecordCopier {
         });
   }
 
-  /// One bad spot must not hide what is around it.
+  /// Reads records separately, so that a bad sector does not affect its neighbors.
   private Future<?> read(StorageDriver.Reading pack, Copy copy) {
     return origin
         .run(() -> bytes(pack, copy.place))
@@ -220,7 +219,7 @@ public final class PackRecordCopier {
         });
   }
 
-  /// Rows will point to the copies, and the old bytes go: each is read from the disk before that.
+  /// Verifies the copies on disk before the catalog points to them and the originals are deleted.
   private Future<?> readBack() {
     var byPack = new LinkedHashMap<String, List<Copy>>();
     for (var copy : copies) {
@@ -244,7 +243,7 @@ public final class PackRecordCopier {
           for (var copy : there) {
             var finding = wrong.get(copy.name.path());
             if (finding != null) {
-              var why = "reads back " + finding.evidence() + ", " + finding.detail();
+              var why = "read-back failed: " + finding.evidence() + ", " + finding.detail();
               copy.written = new RecordWritten(null, FailureCode.UNAVAILABLE.name(), why);
             }
           }
@@ -262,7 +261,7 @@ public final class PackRecordCopier {
     var written = copy.written;
     if (finding == null || written == null) {
       return finding == null
-          ? new RecordCopied(null, ShardStatus.UNKNOWN, false, "not looked at")
+          ? new RecordCopied(null, ShardStatus.UNKNOWN, false, "not verified")
           : new RecordCopied(null, finding.evidence(), finding.manifestOnly(), finding.detail());
     }
     return new RecordCopied(

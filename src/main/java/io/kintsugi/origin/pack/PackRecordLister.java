@@ -17,8 +17,8 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import org.jspecify.annotations.Nullable;
 
-/// Tells whose shards a pack holds, for one who has lost every row. Where no header is sound it
-/// goes on at the next place where a record may begin, so a damaged record hides none behind it.
+/// Lists the shards in a pack from their headers, for catalog recovery. After an invalid header it
+/// continues at the next aligned offset, so a damaged record does not hide later ones.
 public final class PackRecordLister {
   private static final int PAGE_BYTES = 2 << 20;
 
@@ -36,7 +36,7 @@ public final class PackRecordLister {
     long from = request.fromOffset();
     if (PackName.parse(request.pack()).isEmpty() || !PackRecord.isPlace(from, 1)) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "no place in a pack: " + from + " of " + request.pack());
+          FailureCode.INVALID_REQUEST, "Invalid pack location: offset " + from + " of " + request.pack());
     }
     origin.requireOurs(request.incarnation());
     return origin
@@ -52,7 +52,7 @@ public final class PackRecordLister {
       long packBytes = file.sizeBytes();
       var page = new byte[Math.clamp(packBytes - from, 0, PAGE_BYTES)];
       int read = page.length == 0 ? 0 : file.read(ByteBuffer.wrap(page), from);
-      // Shorter by now than it was: then it ends where the bytes do.
+      // A short read means that the pack was truncated after it was opened.
       return new PackRecordLister(
           read < page.length ? from + Math.max(read, 0) : packBytes, from, page);
     } finally {

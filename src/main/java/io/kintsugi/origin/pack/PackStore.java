@@ -28,14 +28,15 @@ import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// The packs of one origin: takes small shards in, and tells what there is.
+/// Stores the small shards of one origin in packs. Validates records, bounds pending data,
+/// schedules group commits and lists the packs.
 public final class PackStore {
   private static final long REQUEST_BYTES_MAX = 4L << 20;
 
-  /// What all askers together may have waiting here; who comes then is told to come again.
+  /// Beyond this total, requests are rejected as busy.
   private static final long HELD_BYTES_MAX = 32L << 20;
 
-  /// How long a stop waits for a flush before it leaves the write session to its lease.
+  /// If a flush takes longer at shutdown, the write session is left to expire.
   private static final Duration CLOSE_LIMIT = Duration.ofSeconds(2);
 
   private final ShardOrigin origin;
@@ -64,23 +65,23 @@ public final class PackStore {
     return handles;
   }
 
-  /// Whether this process may still append to a pack.
+  /// Returns whether this process may still append to the pack.
   public boolean isOpen(String name) {
     return writer.isOpen(name);
   }
 
-  /// Writes each record, into a pack where the place can do that; done when all are flushed, or
-  /// have failed each for itself.
+  /// Writes records to a pack, or to standalone files if the backend cannot append. Completes when
+  /// each is durable or has failed.
   public Future<RecordsWritten> write(WriteRecords request) {
     long bytes = bytes(request);
     if (bytes > REQUEST_BYTES_MAX) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "more than 4 MiB of records at once");
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Cannot write more than 4 MiB of records in one request");
     }
     origin.requireWritable(request.incarnation());
     if (heldBytes + bytes > HELD_BYTES_MAX) {
       throw KintsugiException.of(
           FailureCode.UNAVAILABLE,
-          "origin " + origin.id() + " has too many records waiting",
+          "Origin " + origin.id() + " has too many pending records; retry later",
           "what",
           "busy");
     }
@@ -89,7 +90,7 @@ public final class PackStore {
     for (var record : request.records()) {
       outcomes.add(write(request.incarnation(), record));
     }
-    // Only now, so that all of them can go together.
+    // Flush only after all records are queued, so that they share the fsync.
     company = company.asked();
     var timeout = company.patience(outcomes.size(), bytes);
     if (timeout.isZero()) {
@@ -120,12 +121,12 @@ public final class PackStore {
         : files.write(incarnation, record);
   }
 
-  /// A mistake of an asker must not put into a pack what nobody can make sense of.
+  /// Rejects a record whose header does not match its name and size, so that packs stay parseable.
   private static @Nullable KintsugiException objection(ShardRecord record) {
     var name = StoragePaths.parse(record.name());
     if (name.isEmpty()) {
       return KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "not a shard's name: " + record.name());
+          FailureCode.INVALID_REQUEST, "Invalid shard name: " + record.name());
     }
     int size = record.bytes().sizeBytes();
     var head = new byte[Math.min(size, ShardHeader.BYTES)];
@@ -134,14 +135,13 @@ public final class PackStore {
     return objection == null
         ? null
         : KintsugiException.of(
-            FailureCode.INVALID_REQUEST, "not the shard " + record.name() + ": " + objection);
+            FailureCode.INVALID_REQUEST, "Invalid record for shard " + record.name() + ": " + objection);
   }
 
   public static long bytes(WriteRecords request) {
     return request.records().stream().mapToLong(record -> record.bytes().sizeBytes()).sum();
   }
 
-  /// The packs that exist.
   public Future<OriginContract.Packs> list(ListPacks request) {
     origin.requireOurs(request.incarnation());
     writer.sealIfOver();
@@ -164,7 +164,7 @@ public final class PackStore {
         try {
           found.add(new Pack(name, driver.sizeOf(name), false));
         } catch (DriverException e) {
-          // What went away since it was listed is no longer there.
+          // Skip packs that were removed after the listing.
           if (!(e.fault() instanceof DriverError.NotFound)) {
             throw e;
           }
@@ -186,7 +186,7 @@ public final class PackStore {
     }
   }
 
-  /// Takes no more, and ends the right to write once nothing is written any more.
+  /// Rejects new records and closes the write sessions once the running flush ends.
   public Future<Void> close() {
     handles.moved();
     Promise<Void> late = Promise.promise();

@@ -21,16 +21,16 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Puts records of all askers into one pack after the other. What arrives while a flush runs goes
-/// into the next one, so that many share it and a lone one does not wait.
+/// Appends queued records to an origin's active pack, one flush at a time. Records that arrive
+/// during a flush share the next one.
 ///
-/// A pack is written by one life of this process, under a write session of its own. After a failed
-/// write or flush it is never touched again: what it had not acknowledged goes once more into a new
-/// one. If the process dies, bytes stay behind that no row points to.
+/// Each pack is written by one process under a write session. After a failed write or flush the
+/// pack is abandoned, and its unacknowledged records are retried at most once in a new pack. A
+/// crash leaves only unreferenced bytes.
 final class PackWriter {
   private static final Logger LOG = LoggerFactory.getLogger(PackWriter.class);
 
-  /// One flush covers no more than this, so that the first in it need not wait for too many.
+  /// Bounds the latency of the first record in a batch.
   private static final long FLUSH_BYTES = 8L << 20;
 
   private final ShardOrigin origin;
@@ -41,7 +41,7 @@ final class PackWriter {
   private final Promise<Void> closed = Promise.promise();
   private boolean flying;
 
-  /// Counts the places that stood behind the origin: a pack belongs to one of them.
+  /// Incremented when the backend changes. A pack belongs to one generation.
   private int place;
 
   private boolean closing;
@@ -52,27 +52,26 @@ final class PackWriter {
     this.figures = figures;
   }
 
-  /// Done when the record is flushed, or cannot be; never fails.
+  /// Queues a record for [#flush]. The future always succeeds; failures are part of its result.
   Future<RecordWritten> write(String incarnation, InlineBytes bytes) {
     var record = new PendingPackRecord(incarnation, bytes);
     waiting.add(record);
     return record.written();
   }
 
-  /// Whether this process may still append to a pack.
+  /// Returns whether this process may still append to the pack.
   boolean isOpen(String name) {
     return pack != null && pack.name().equals(name);
   }
 
-  /// Lets go of a pack that nothing more can be committed into: nobody may come for long who would
-  /// notice.
+  /// Seals a pack whose session has expired, which an idle writer would not otherwise notice.
   void sealIfOver() {
     if (pack != null && !flying && !pack.hold().session().isGood(origin.env().nanos())) {
       seal();
     }
   }
 
-  /// Writes what waits, unless that is under way.
+  /// Starts writing the queued records unless a flush is running.
   void proceed() {
     if (flying) {
       return;
@@ -93,7 +92,7 @@ final class PackWriter {
     }
   }
 
-  /// What was true when a record came may be so no more, and may become so again.
+  /// Rechecks writability, which may have changed since the records were queued.
   private void refuseUnwritable() {
     waiting.removeIf(record -> {
       var refusal = refusal(record);
@@ -106,7 +105,7 @@ final class PackWriter {
 
   private @Nullable KintsugiException refusal(PendingPackRecord record) {
     if (closing) {
-      return origin.unavailable("is being stopped");
+      return origin.unavailable("is shutting down");
     }
     try {
       origin.requireWritable(record.incarnation());
@@ -116,7 +115,7 @@ final class PackWriter {
     }
   }
 
-  /// A pack with room for the first that waits.
+  /// Returns a pack with capacity for the first queued record.
   private Future<ActivePack> ready() {
     var open = pack;
     if (open != null
@@ -144,20 +143,20 @@ final class PackWriter {
           if (here != place) {
             hold.release();
             origin.release(made.file());
-            return Future.failedFuture(origin.unavailable("is not what it was"));
+            return Future.failedFuture(origin.unavailable("changed its root or incarnation while a pack was created"));
           }
           pack = made;
-          LOG.debug("origin={} pack={} opened", origin.id(), made.name());
+          LOG.debug("Pack opened origin={} pack={}", origin.id(), made.name());
           return Future.succeededFuture(made);
         });
   }
 
-  /// That there is no folder for a new pack says that the disk is not there.
+  /// A missing pack directory suggests an unmounted disk, so it triggers a probe.
   private Future<Void> notReady(Throwable cause) {
     var failure = origin.fail(IoOperationType.WRITE, cause);
     if (failure.is(FailureCode.NOT_FOUND) || failure.is(FailureCode.CONFLICT)) {
       origin.check();
-      failure = origin.unavailable("has no place for packs");
+      failure = origin.unavailable("cannot create a pack; check that it is mounted");
     }
     failAll(failure);
     return Future.succeededFuture();
@@ -185,7 +184,7 @@ final class PackWriter {
         });
   }
 
-  /// As many as fit, at least one if any may be written at all.
+  /// Dequeues as many records as fit in the pack and in one flush.
   private List<Placed> take(ActivePack open) {
     refuseUnwritable();
     var batch = new ArrayList<Placed>();
@@ -207,7 +206,7 @@ final class PackWriter {
     for (var placed : batch) {
       bytes += placed.place().sizeBytes();
       try {
-        // What was written to a disk that is no longer ours must not be acknowledged.
+        // Never acknowledge a write to a disk that has been replaced.
         origin.requireOurs(placed.record().incarnation());
         placed.record().succeed(placed.place());
       } catch (KintsugiException lost) {
@@ -222,7 +221,7 @@ final class PackWriter {
     }
   }
 
-  /// Nothing is known of what was written last, so nothing of it is told to anybody.
+  /// The state of the written data is unknown, so no record of the batch is acknowledged.
   private Future<Void> poisoned(ActivePack open, List<Placed> batch, Throwable cause) {
     CrashPoint.PACK_POISONED.pass();
     if (open == pack) {
@@ -233,7 +232,7 @@ final class PackWriter {
     var fault = DriverErrorMapper.fault(cause);
     var failure = told(origin.fail(IoOperationType.WRITE, cause));
     LOG.warn(
-        "origin={} pack={} given up unacknowledged={} reason=\"{}\"",
+        "Pack abandoned origin={} pack={} unacknowledged={} reason=\"{}\"",
         origin.id(),
         open.name(),
         batch.size(),
@@ -242,7 +241,7 @@ final class PackWriter {
       if (!open.isBusy()) {
         origin.release(open.file());
       }
-      // It hangs, or takes no more work: whoever waits has waited long enough.
+      // The origin is hung or overloaded, so a retry would only prolong the wait.
       batch.forEach(placed -> placed.record().fail(failure));
       failAll(failure);
       return Future.succeededFuture();
@@ -255,13 +254,13 @@ final class PackWriter {
         placed.record().fail(failure);
       }
     }
-    // Whether it is well enough for a second attempt is for a probe to say.
+    // A probe decides whether the origin is healthy enough for the retry.
     return worthwhile
         ? origin.check().transform(_ -> Future.succeededFuture())
         : Future.succeededFuture();
   }
 
-  /// A pack that lost its name is no shard that is missing.
+  /// Maps NOT_FOUND to UNAVAILABLE, since it refers to the pack and not to a shard.
   private KintsugiException told(KintsugiException failure) {
     return failure.is(FailureCode.NOT_FOUND)
         ? origin.unavailable("lost the pack that was being written")
@@ -274,7 +273,7 @@ final class PackWriter {
     }
   }
 
-  /// From now on nothing goes into the pack; it is never opened for writing again.
+  /// Closes the active pack. It is never reopened for writing.
   private void seal() {
     var open = pack;
     pack = null;
@@ -287,21 +286,21 @@ final class PackWriter {
     CrashPoint.PACK_SEALED.pass();
     open.hold().release();
     origin.release(open.file());
-    LOG.debug("origin={} pack={} sealed", origin.id(), open.name());
+    LOG.debug("Pack sealed origin={} pack={}", origin.id(), open.name());
   }
 
-  /// Another place stands behind the origin: its pack is to be a new one.
+  /// Forces a new pack after the root or incarnation has changed.
   void moved() {
     place++;
     if (flying) {
-      // A flight of this pack, if there is one, closes it when it ends.
+      // The running flush closes the pack when it ends.
       pack = null;
     } else {
       seal();
     }
   }
 
-  /// Takes no more; done when what was on its way has come to its end.
+  /// Rejects queued and new records. Completes when the running flush ends.
   Future<Void> close() {
     closing = true;
     if (!flying) {

@@ -7,13 +7,15 @@ import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StripeLayout;
 import java.nio.ByteBuffer;
 
-/// A shard in a pack, as if it lay in a file of its own. Nothing beyond its record is ever read.
+/// Presents a pack record as a standalone shard file by inserting the header padding that packs
+/// omit. Never reads past the record.
 ///
-/// @param offset of the record in the pack
-/// @param presentBytes how many of the record's bytes the pack has
+/// @param offset the record's position in the pack
+/// @param presentBytes the part of the record that exists; less than its size if the pack is
+///     truncated
 public record PackedShardReader(StorageDriver.Reading pack, long offset, long presentBytes)
     implements StorageDriver.Reading {
-  /// Looks how much of a record is there; blocks.
+  /// Creates a reader limited to the pack's current size. Blocks.
   public static PackedShardReader of(StorageDriver.Reading pack, long offset, long recordBytes)
       throws DriverException {
     long present = Math.clamp(pack.sizeBytes() - offset, 0, recordBytes);
@@ -45,7 +47,7 @@ public record PackedShardReader(StorageDriver.Reading pack, long offset, long pr
     return target.position() - start;
   }
 
-  /// The end of what lies together with an offset: header, gap, or all the rest.
+  /// Returns the end of the region that contains the position: header, padding or body.
   private long pieceEnd(long at) {
     if (at < ShardHeader.BYTES) {
       return Math.min(ShardHeader.BYTES, sizeBytes());

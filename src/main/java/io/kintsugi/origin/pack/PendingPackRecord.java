@@ -7,7 +7,7 @@ import io.kintsugi.core.bus.InlineBytes;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 
-/// A record on its way into a pack, and what becomes of it.
+/// A record that is queued for a pack, with the promise for its result.
 final class PendingPackRecord {
   private final String incarnation;
   private final InlineBytes bytes;
@@ -19,7 +19,7 @@ final class PendingPackRecord {
     this.bytes = bytes;
   }
 
-  /// Of the origin, as the asker knows it.
+  /// Returns the origin incarnation that the caller expects.
   String incarnation() {
     return incarnation;
   }
@@ -36,7 +36,7 @@ final class PendingPackRecord {
     return written.future();
   }
 
-  /// Whether it may be written once more, after a pack that failed; true only once.
+  /// Returns true only on the first call, because a record is retried at most once.
   boolean tryAgain() {
     boolean first = !again;
     again = true;

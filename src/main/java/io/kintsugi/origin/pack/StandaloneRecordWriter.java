@@ -13,7 +13,7 @@ import io.kintsugi.origin.verify.ShardVerifier;
 import io.vertx.core.Future;
 import java.nio.ByteBuffer;
 
-/// Writes records as files of their own, for places that cannot let a file grow.
+/// Writes small shards as standalone files on backends that cannot append to packs.
 final class StandaloneRecordWriter {
   private final ShardOrigin origin;
 
@@ -21,7 +21,7 @@ final class StandaloneRecordWriter {
     this.origin = origin;
   }
 
-  /// Done when the file and its name are flushed, or cannot be; never fails.
+  /// Completes when the file and its name are durable. Failures are part of the result.
   Future<RecordWritten> write(String incarnation, ShardRecord record) {
     var name = ShardVerifier.parse(record.name());
     long begin = origin.env().nanos();
@@ -54,8 +54,8 @@ final class StandaloneRecordWriter {
     if (!failure.is(FailureCode.NOT_FOUND)) {
       return failure;
     }
-    // That the folder for a new file is not there says that the disk is not.
+    // A missing parent directory suggests an unmounted disk.
     origin.check();
-    return origin.unavailable("has no place for shards");
+    return origin.unavailable("has no shard directory; check that it is mounted");
   }
 }

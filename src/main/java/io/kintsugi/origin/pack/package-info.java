@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Stores small shards as records in append-only pack files, so that many writes share one fsync.
 @NullMarked
 package io.kintsugi.origin.pack;
 

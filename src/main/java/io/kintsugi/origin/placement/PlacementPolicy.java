@@ -15,34 +15,34 @@ import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// Decides which origins get the shards of a segment, and says of each why.
+/// Chooses the origins for the shards of a segment and gives a reason for each candidate.
 ///
-/// Whatever the strategy: no two of one failure domain, and only what can be written now and has
-/// room. What comes first among those is [PlacementRanking].
+/// Every strategy uses only writable origins with enough space, at most one per failure domain.
+/// [PlacementRanking] orders the eligible origins.
 @Pure
 public final class PlacementPolicy {
-  /// Room that is left free on an origin for which nothing else is said.
+  /// The reserve of an origin without a definition.
   public static final long RESERVE_BYTES = OriginDefinition.DEFAULT_RESERVE_BYTES;
 
   static final long RESERVE_INODES = 1024;
 
   private PlacementPolicy() {}
 
-  /// The order among origins that are otherwise equal.
+  /// Determines the order of eligible origins.
   enum Strategy {
     ROUND_ROBIN("RoundRobin"),
-    /// Those first whose size threshold is the highest that the shard reaches; then the nearest.
+    /// Prefers the highest size threshold that the shard reaches, then the nearest tier.
     SIZE_BASED("SizeBased"),
-    /// The emptiest first, in steps of a twentieth, so that equals still take turns.
+    /// Prefers the lowest utilization, in 5% steps so that similar origins still alternate.
     LEAST_LOADED("LeastLoaded"),
-    /// The cheapest first.
+    /// Prefers the lowest cost.
     COST_AWARE("CostAware"),
-    /// The quickest first; now and then another one, to learn how quick that is.
+    /// Prefers the lowest latency, but occasionally samples other origins.
     LATENCY_AWARE("LatencyAware"),
-    /// All that can be written, however many were asked for.
+    /// Uses all writable origins, regardless of the requested count.
     REPLICATED("Replicated"),
-    /// Weighted rendezvous over all that are configured: a new origin takes its share from all
-    /// others and moves nothing else, and one that is ill leaves its keys to the next of each.
+    /// Uses weighted rendezvous hashing. Adding or losing an origin moves only that origin's share
+    /// of the keys.
     CONSISTENT_HASH("ConsistentHash");
 
     private final String label;
@@ -55,7 +55,7 @@ public final class PlacementPolicy {
       return label;
     }
 
-    /// Reads the name; none at all means the capacity-aware one.
+    /// Parses a label. An empty label means [#LEAST_LOADED].
     static Optional<Strategy> parse(String name) {
       if (name.isEmpty()) {
         return Optional.of(LEAST_LOADED);
@@ -69,20 +69,19 @@ public final class PlacementPolicy {
     }
   }
 
-  /// Why an origin was taken, or not.
+  /// Why an origin was chosen or skipped.
   enum Reason {
     CHOSEN,
     NOT_OURS,
     UNHEALTHY,
-    /// It would be taken if it had more room.
+    /// The origin has too little free space.
     NO_ROOM,
     NOT_WRITABLE,
-    /// What lies there is being moved away.
     DRAINING,
     AVOIDED,
-    /// It shares its failure domain with one that is avoided or was chosen.
+    /// The origin shares a failure domain with an avoided or chosen origin.
     DOMAIN_TAKEN,
-    /// One that is ill keeps its place, because nothing may take it over.
+    /// The origin is unhealthy and failover is disabled, so its slot stays empty.
     PLACE_KEPT,
     NOT_NEEDED
   }
@@ -90,7 +89,7 @@ public final class PlacementPolicy {
   record Verdict(String originId, Reason reason) {}
 
   /// @param chosen in shard order
-  /// @param full how many more failure domains would do if they had room
+  /// @param fullDomains the number of failure domains skipped only for lack of space
   record Decision(List<OriginRef> chosen, List<Verdict> verdicts, int full) {
     Decision {
       chosen = List.copyOf(chosen);
@@ -98,7 +97,7 @@ public final class PlacementPolicy {
     }
   }
 
-  /// @param definitions by origin; those without one have every default
+  /// @param definitions by origin id; defaults apply to missing entries
   static Decision decide(
       List<OriginState> origins,
       Map<String, OriginDefinition> definitions,
@@ -132,7 +131,7 @@ public final class PlacementPolicy {
     int count = everywhere ? fit.size() : wanted.count();
     var chosen = choose(ordered, taken, ill, count, verdicts);
     if (strategy == Strategy.LEAST_LOADED) {
-      // Else parity, which is written and rarely read, would always lie on the fullest.
+      // Otherwise the rarely read parity shards would always go to the fullest origins.
       PlacementRanking.rotate(chosen, PlacementRanking.weight("", wanted.spread()));
     }
     fullDomains.removeAll(taken);
@@ -166,7 +165,7 @@ public final class PlacementPolicy {
     return chosen;
   }
 
-  /// Whether so many bytes, those to be left free among them, still fit.
+  /// Returns whether there are enough inodes and `bytes` of space, which must include the reserve.
   public static boolean hasRoom(long freeBytes, long freeInodes, long bytes) {
     boolean inodes = freeInodes < 0 || freeInodes >= RESERVE_INODES;
     return inodes && freeBytes >= bytes;
@@ -199,7 +198,7 @@ public final class PlacementPolicy {
     if (taken.contains(origin.domain())) {
       return Reason.DOMAIN_TAKEN;
     }
-    // One that is full is not writable for that very reason.
+    // A full origin is also not writable, so check the more specific reason first.
     if (!hasRoom(origin.freeBytes(), origin.freeInodes(), reserveBytes + wanted.shardBytes())) {
       return Reason.NO_ROOM;
     }

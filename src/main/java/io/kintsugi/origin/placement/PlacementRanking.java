@@ -16,20 +16,20 @@ import java.util.Map;
 import java.util.TreeSet;
 import java.util.zip.CRC32C;
 
-/// The order in which a strategy takes origins that all would do: healthy before degraded, then the
-/// lower priority number, then what the strategy goes by; equals take turns. Rendezvous goes by its
-/// score alone, and SizeBased looks at the size first.
+/// Orders eligible origins by health, then priority, then the strategy's criterion. Ties rotate
+/// with the request's seed. ConsistentHash uses only its score, and SizeBased compares the size
+/// tier first.
 ///
-/// @param byHealth whether one that is ill comes later; not if it keeps its place
+/// @param byHealth false if failover is disabled, so that an unhealthy origin keeps its position
 @Pure
 record PlacementRanking(
     Map<String, OriginDefinition> definitions, Place wanted, Strategy strategy, boolean byHealth) {
   private static final double LOAD_STEPS = 20;
 
-  /// One in so many is a try of another order.
+  /// One in this many placements ignores latency, to sample the other origins.
   private static final int EXPLORED = 64;
 
-  /// The leading bits of a hash that make up a number below one.
+  /// The number of hash bits that are converted to a fraction.
   private static final int MANTISSA_BITS = 53;
 
   List<OriginState> order(List<OriginState> fit) {
@@ -56,7 +56,7 @@ record PlacementRanking(
     return sorted;
   }
 
-  /// What the strategy made of an origin, for a person.
+  /// Returns the strategy's criterion for an origin in human-readable form.
   String rank(OriginState origin) {
     return switch (strategy) {
       case ROUND_ROBIN, REPLICATED -> "priority " + origin.priority();
@@ -86,7 +86,7 @@ record PlacementRanking(
     return definition == null ? PlacementPolicy.RESERVE_BYTES : definition.reserveBytes();
   }
 
-  /// Of what could lie there, how much does or must be left free.
+  /// Returns the fraction of capacity that is used or reserved.
   private double fill(OriginState origin) {
     double used = (double) origin.totalBytes() - origin.freeBytes() + reserve(origin);
     return Math.min(1, used / Math.max(1, origin.totalBytes()));
@@ -113,8 +113,7 @@ record PlacementRanking(
     return List.copyOf(tiers);
   }
 
-  /// How many tiers lie between the size's own and an origin's; of two that are equally far the one
-  /// for larger sizes is nearer.
+  /// Ranks an origin's tier by its distance from the shard's tier. The larger tier wins a tie.
   private int distance(List<Long> tiers, OriginState origin) {
     var told = wanted.sizeBytes();
     long size = told == null ? wanted.shardBytes() : told;
@@ -128,8 +127,7 @@ record PlacementRanking(
     return off >= 0 ? 2 * off : -2 * off + 1;
   }
 
-  /// Rendezvous with weights: the share of the keys that an origin wins is its share of all
-  /// weights.
+  /// Returns the rendezvous score, with which an origin wins keys in proportion to its weight.
   private double score(OriginState origin) {
     var definition = definitions.get(origin.id());
     double weight = definition == null ? 1 : definition.weight();

@@ -12,13 +12,14 @@ import java.util.Objects;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// What the pool as a whole allows.
+/// Validates the pool configuration and decides whether enough origins are healthy to accept
+/// writes.
 @Pure
 public final class PoolConstraints {
   static final int ORIGINS_MAX = 10_000;
   private static final long INTERVAL_MIN_MILLIS = 100;
 
-  /// Probed more seldom, an origin that died would be taken for a healthy one.
+  /// Bounds how long an idle, failed origin can appear healthy.
   private static final long INTERVAL_MAX_MILLIS = 86_400_000;
 
   private PoolConstraints() {}
@@ -34,13 +35,13 @@ public final class PoolConstraints {
             Objects.requireNonNullElse(change.minHealthyBackends(), old.minHealthyBackends())));
   }
 
-  /// Fails with what is wrong.
+  /// Returns the configuration, or fails with INVALID_REQUEST.
   public static PoolConfig normal(PoolConfig given) {
     var strategy = PlacementPolicy.Strategy.parse(given.strategy());
     if (given.strategy().isEmpty() || strategy.isEmpty()) {
       throw wrong(
           "strategy",
-          "there is no strategy '%s'; known: %s"
+          "unknown strategy '%s'; valid strategies: %s"
               .formatted(
                   given.strategy(),
                   Arrays.stream(PlacementPolicy.Strategy.values())
@@ -63,25 +64,25 @@ public final class PoolConstraints {
   }
 
   private static KintsugiException wrong(String field, String message) {
-    return KintsugiException.of(FailureCode.INVALID_REQUEST, "pool: " + message, "field", field);
+    return KintsugiException.of(FailureCode.INVALID_REQUEST, "Invalid pool configuration: " + message, "field", field);
   }
 
-  /// Why nothing may be written now; null if it may.
+  /// Returns why the pool rejects writes, or null if it accepts them.
   static @Nullable String refusal(PoolConfig config, Collection<OriginState> origins) {
     long healthy = origins.stream().filter(PoolConstraints::isHealthy).count();
-    // Where none is, none will be found: with what reason, each placement tells itself.
+    // With a minimum of one, placement itself gives a more specific reason.
     return config.minHealthyBackends() == 1 || healthy >= config.minHealthyBackends()
         ? null
-        : "%d origins are healthy, and nothing is written with fewer than %d (min_healthy_backends)"
+        : "Cannot write: %d origins are healthy, but min_healthy_backends requires %d"
             .formatted(healthy, config.minHealthyBackends());
   }
 
-  /// How many copies must be flushed where each origin is to have one.
+  /// Returns the number of durable copies that the Replicated strategy requires.
   static int acknowledged(PoolConfig config) {
     return Math.max(config.minHealthyBackends(), config.replicationFactor());
   }
 
-  /// Whether it answers as it should; one that is merely full does.
+  /// Degraded origins, such as full ones, count as healthy here.
   static boolean isHealthy(OriginState origin) {
     return origin.marker().equals("ours")
         && (origin.health().equals("healthy") || origin.health().equals("degraded"));

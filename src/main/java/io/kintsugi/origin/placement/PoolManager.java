@@ -27,7 +27,8 @@ import java.util.Locale;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The pool that all origins make: how it is configured, where shards go in it, and why.
+/// Maintains the pool configuration and handles placement requests against the current origin
+/// states.
 public final class PoolManager {
   private static final Logger LOG = LoggerFactory.getLogger(PoolManager.class);
   private static final String ROW = "pool";
@@ -61,13 +62,13 @@ public final class PoolManager {
     return config;
   }
 
-  /// What was said at run time goes before what the configuration says.
+  /// Loads the configuration stored in the catalog, which overrides the configuration file.
   private void read() {
     env.bus()
         .request(CatalogPolicyContract.LIST_POLICY_ROWS, new ListPolicyRows())
         .onSuccess(
             rows -> rows.rows().stream().filter(row -> row.name().equals(ROW)).forEach(this::learn))
-        .onFailure(cause -> LOG.debug("pool not read: {}", KintsugiException.from(cause).text()));
+        .onFailure(cause -> LOG.debug("Failed to load pool configuration error={}", KintsugiException.from(cause).text()));
   }
 
   private void learn(PolicyRow row) {
@@ -76,7 +77,7 @@ public final class PoolManager {
     }
     var known = JsonCodec.decode(row.json(), PoolConfig.class);
     if (version == 0 && !known.equals(config)) {
-      LOG.warn("the pool was changed at run time now={} configuration={}", known, config);
+      LOG.warn("Runtime pool configuration overrides the configuration file runtime={} file={}", known, config);
     }
     version = row.version();
     boolean paceChanged = known.healthCheckIntervalMillis() != config.healthCheckIntervalMillis();
@@ -112,7 +113,7 @@ public final class PoolManager {
     var strategy = Strategy.parse(name);
     if (strategy.isEmpty() || wanted.count() < 0 || wanted.shardBytes() < 0) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "no such placement: " + wanted, "what", "strategy");
+          FailureCode.INVALID_REQUEST, "Invalid placement request: " + wanted, "what", "strategy");
     }
     return strategy.get();
   }
@@ -128,7 +129,7 @@ public final class PoolManager {
     }
     var decision = PlacementPolicy.decide(states, registry.definitions(), config, wanted, strategy);
     if (decision.chosen().size() < wanted.count()) {
-      LOG.debug("place count={} verdicts={}", wanted.count(), decision.verdicts());
+      LOG.debug("Too few origins for placement requested={} candidates={}", wanted.count(), decision.verdicts());
     }
     return new Placement(
         decision.chosen(),

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Chooses the origins for new and healed shards, and manages the pool configuration.
 @NullMarked
 package io.kintsugi.origin.placement;
 

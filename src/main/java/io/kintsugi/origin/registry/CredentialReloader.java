@@ -15,17 +15,16 @@ import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Opens origins anew that are unwell since a file was changed that they were opened with, such as
-/// a password or a certificate, and those that could not be opened. So a key that was rotated is
-/// taken up without a start of the node.
+/// Reopens an unhealthy origin when its credential or certificate files change, so that key
+/// rotation needs no restart. Also retries origins that failed to open.
 public final class CredentialReloader {
   private static final Logger LOG = LoggerFactory.getLogger(CredentialReloader.class);
   private static final String FILE = "_file";
 
-  /// One that could not be opened is tried again after that, whether a file was changed or not.
+  /// An origin that failed to open is retried after this time even if no file changed.
   private static final Duration REST = Duration.ofMinutes(5);
 
-  /// Its files as they were when it was opened.
+  /// The fingerprints of an origin's files when it was last opened.
   private record Opened(Map<String, String> files, long atNanos) {}
 
   private final RuntimeEnvironment env;
@@ -50,7 +49,7 @@ public final class CredentialReloader {
     }
   }
 
-  /// By their names, with all that tells one content from another.
+  /// Returns modification time and size for each `*_file` setting, keyed by path. Blocks.
   private static Map<String, String> files(OriginDefinition definition) {
     var files = new TreeMap<String, String>();
     definition
@@ -83,10 +82,10 @@ public final class CredentialReloader {
       return;
     }
     opened.put(id, new Opened(files, now));
-    LOG.info("origin={} is opened anew: {}", id, changed ? "its files were changed" : "it was not");
+    LOG.info("Reopening origin origin={} reason={}", id, changed ? "credential files changed" : "previous attempt failed");
     registry
         .alone(id, () -> registry.release(entry).compose(_ -> registry.serve(entry)))
         .onFailure(cause ->
-            LOG.debug("origin={} not opened: {}", id, KintsugiException.from(cause).text()));
+            LOG.debug("Failed to reopen origin origin={} error={}", id, KintsugiException.from(cause).text()));
   }
 }

@@ -7,12 +7,11 @@ import io.vertx.core.Future;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/// Answers for one origin on a context of its own.
+/// The interface through which the registry reconfigures an origin's verticle from another context.
 public interface HostedOrigin extends Deployable {
-  /// From now on the origin is what it is said to be here. Answers the caller, on its own context,
-  /// how the origin stands by that; null if it is not served.
+  /// Applies a new definition. Completes on the caller's context with the resulting state, or null
+  /// if the origin has not started.
   Future<@Nullable OriginState> apply(OriginDefinition definition);
 
-  /// From now on it is probed so often.
   void probeEvery(Duration interval);
 }

@@ -33,16 +33,16 @@ import java.util.Map;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// Carries out what [OriginMarkerPolicy] decides, with the catalog on one side and the origin on
-/// the other.
+/// Establishes ownership of a shard origin. Repeatedly probes it and executes the next step chosen
+/// by [OriginMarkerPolicy], writing the catalog row and the marker file.
 public final class OriginInitializer {
-  /// More steps than any way to an end has.
+  /// Exceeds the longest valid sequence of steps.
   private static final int MAX_STEPS = 8;
 
-  /// Where an origin stands.
+  /// The result of comparing an origin's marker with its catalog row.
   ///
-  /// @param look the last one; null before the first
-  /// @param refused it refuses who asks, until somebody changes something
+  /// @param probe the last probe, or null before the first
+  /// @param configRejected whether the backend rejects the configured settings or credentials
   public record Standing(
       Mark mark,
       @Nullable Cluster cluster,
@@ -51,7 +51,7 @@ public final class OriginInitializer {
       @Nullable ShardOriginProbeResult look,
       boolean refused) {
     public static final Standing UNKNOWN =
-        new Standing(Mark.UNREADABLE, null, null, "not looked at yet", null, false);
+        new Standing(Mark.UNREADABLE, null, null, "not probed yet", null, false);
 
     public boolean isMisconfigured() {
       return refused || mark == Mark.FOREIGN || mark == Mark.KEY_MISMATCH;
@@ -61,17 +61,17 @@ public final class OriginInitializer {
       return mark == Mark.OURS;
     }
 
-    /// Nothing is wrong with it: it is taken in once the catalog may be used.
+    /// Returns whether initialization only waits for the catalog fence to be lifted.
     public boolean waits() {
       return mark == Mark.NEW && cluster != null && cluster.held() != null;
     }
 
-    /// What is wrong with it; null if nothing is.
+    /// Describes the problem, or returns null if there is none.
     public @Nullable String fault() {
       return isOurs() || reason != null ? reason : mark.word();
     }
 
-    /// Where it stood, after a look that showed nothing.
+    /// Keeps the previous ownership after a failed probe.
     public Standing unseen(String why) {
       return new Standing(mark, cluster, row, why, look, false);
     }
@@ -80,12 +80,12 @@ public final class OriginInitializer {
       return new Standing(mark, cluster, row, failed.reason(), look, failed.misconfigured());
     }
 
-    /// Why the last look showed nothing, if that is not the place's fault; else null.
+    /// Returns the error if the probe ran out of file descriptors, and otherwise null.
     public @Nullable String starved() {
       return look == null ? null : look.starved();
     }
 
-    /// The root as it was when it was looked at.
+    /// Returns the identity of the root directory at the last probe.
     public StorageDriver.@Nullable Identity identity() {
       return look == null ? null : look.identity();
     }
@@ -94,8 +94,8 @@ public final class OriginInitializer {
       return row == null ? null : row.incarnation();
     }
 
-    /// Why it is braked: as its row says where that is fresh from the catalog, so that a brake
-    /// holds from the first moment; else as before.
+    /// Takes the reason from a newly loaded catalog row, so that safe mode applies from startup.
+    /// Keeps the current reason if the row is unchanged.
     public @Nullable String braked(Standing before, @Nullable String now) {
       return row == null || row.equals(before.row) ? now : row.braked();
     }
@@ -123,17 +123,18 @@ public final class OriginInitializer {
     lookTimeout = config.checkTimeout();
   }
 
-  /// Goes from whatever is there to a standing. Fails only if the catalog does.
+  /// Determines ownership and completes any pending initialization. Driver errors are part of the
+  /// result; catalog errors fail the future.
   public Future<Standing> enrol() {
     return begin().compose(attempt -> advance(attempt, OriginMarkerPolicy::next, MAX_STEPS));
   }
 
-  /// Makes a blank origin ours under a new incarnation.
+  /// Initializes a blank origin with a new incarnation.
   public Future<Standing> replace() {
     return begin().compose(attempt -> advance(attempt, OriginMarkerPolicy::replace, MAX_STEPS));
   }
 
-  /// Looks at the origin again and says where it stands, if its row is what it was.
+  /// Probes the marker against the cached catalog row without changing anything.
   public Future<Standing> confirm(Standing before) {
     var cluster = before.cluster();
     var row = before.row();
@@ -146,7 +147,7 @@ public final class OriginInitializer {
             OriginMarkerPolicy.next(attempt.known(member.id()), look.seen())
                     instanceof Step.Stand(var mark, var reason)
                 ? attempt.stand(mark, reason, look)
-                : attempt.stand(Mark.NEW, "its enrolment is not finished", look));
+                : attempt.stand(Mark.NEW, "initialization is incomplete", look));
   }
 
   private record Attempt(Cluster cluster, @Nullable OriginRow row) {
@@ -193,7 +194,7 @@ public final class OriginInitializer {
       return Future.succeededFuture(
           attempt.stand(
               Mark.NEW,
-              "its enrolment does not come to an end",
+              "initialization did not finish within " + MAX_STEPS + " steps",
               ShardOriginProbeResult.failed("")));
     }
     return look(attempt)
@@ -207,17 +208,16 @@ public final class OriginInitializer {
         });
   }
 
-  /// With its row a disk is given up: not for a place that takes nothing instead, such as a mount
-  /// point whose disk is only not mounted.
+  /// A new incarnation invalidates all shards, so it is rejected for an unwritable root, which may
+  /// be an empty mount point.
   private static Step possible(Step step, ShardOriginProbeResult look) {
     return step instanceof Step.SaveNew(var replaces) && replaces != null && !look.writable()
         ? new Step.Refuse(
-            "its folder takes no writes", "mount the right disk, or let this node write there")
+            "the root directory is not writable", "Mount the correct disk, or grant this node write access.")
         : step;
   }
 
-  /// What the origin itself refused leaves it where it is; what the catalog or an operator's wish
-  /// came to is the asker's to know.
+  /// A driver error leaves the origin uninitialized. Other failures are passed to the caller.
   private static Future<Standing> blocked(
       Attempt attempt, ShardOriginProbeResult look, Throwable cause) {
     var fault = DriverErrorMapper.fault(cause);
@@ -241,7 +241,7 @@ public final class OriginInitializer {
           Future.failedFuture(
               new KintsugiException(
                   FailureCode.CONFLICT,
-                  "origin " + member.id() + " cannot be replaced: " + reason,
+                  "Origin " + member.id() + " cannot be replaced: " + reason,
                   Map.of("hint", hint)));
       case Step.Stand _ -> Future.succeededFuture(attempt);
     };
@@ -250,7 +250,8 @@ public final class OriginInitializer {
   private Future<Attempt> saveNew(Attempt attempt, @Nullable String replaces, Decision decision) {
     var incarnation = HexFormat.of().toHexDigits(env.random().nextLong());
     var saved = save(attempt, OriginMarkerPolicy.NEW, incarnation);
-    // A replaced origin may still hold familiar folders, on which plain enrolment would not build.
+    // A replaced origin may still contain data directories, which normal initialization would
+    // reject.
     return replaces == null
         ? saved
         : saved.compose(next -> act(next, new Step.WriteMarker(), decision));
@@ -282,7 +283,8 @@ public final class OriginInitializer {
     });
   }
 
-  /// Flushes the marker, whoever wrote it, and makes the one folder that writes build on.
+  /// Flushes the marker, which a crashed process may have written, and creates the `objects`
+  /// directory.
   private void settleRoot() throws DriverException {
     driver.flushFile(OriginMarker.FILE_NAME);
     driver.createDirectory(StoragePaths.OBJECTS);
@@ -301,8 +303,8 @@ public final class OriginInitializer {
             : new Seen.Marked(OriginMarker.decode(bytes, attempt.cluster().clusterId(), keys));
   }
 
-  /// Whether these bytes are a cut-short writing of the expected ones: each is right, or was never
-  /// reached.
+  /// Returns whether `bytes` is a partial write of `expected`: every byte is either correct or
+  /// zero.
   static boolean isTorn(byte[] bytes, byte[] expected) {
     if (bytes.length > expected.length || Arrays.equals(bytes, expected) || expected.length == 0) {
       return false;
@@ -315,7 +317,7 @@ public final class OriginInitializer {
     return true;
   }
 
-  /// The same bytes whoever writes them: everything in them is in the row.
+  /// Encodes the marker deterministically from the catalog row.
   private byte[] markerBytes(Attempt attempt) {
     var row = row(attempt);
     return new OriginMarker(
@@ -330,7 +332,7 @@ public final class OriginInitializer {
   private static OriginRow row(Attempt attempt) {
     var row = attempt.row();
     if (row == null) {
-      throw new IllegalStateException("a marker is written only after its row");
+      throw new IllegalStateException("The catalog row must exist before the marker is written");
     }
     return row;
   }

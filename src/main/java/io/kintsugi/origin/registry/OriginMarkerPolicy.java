@@ -6,28 +6,29 @@ import io.kintsugi.format.OriginMarker;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/// Decides whose an origin is, and the next step towards its being ours.
+/// Decides from an origin's marker file and catalog row whether this cluster owns it, and which
+/// initialization step comes next.
 ///
-/// The order is: root, row `new` in the catalog, marker flushed, row `ready`. A process may die
-/// between any two; the next one looks at what is there and goes on.
+/// The steps are: create the root, store the row as `new`, write and flush the marker, store the
+/// row as `ready`. After a crash between any two, the next process resumes from what it finds.
 @Pure
 public final class OriginMarkerPolicy {
   static final String NEW = "new";
   static final String READY = "ready";
   static final String REMOVED = "removed";
 
-  /// What an origin is to us.
+  /// The result of an origin's ownership check.
   public enum Mark {
     OURS,
-    /// On its way to being ours.
+    /// Initialization is in progress.
     NEW,
-    /// It should bear our marker and bears none: usable only after it is replaced.
+    /// The expected marker is missing. An operator must replace the origin.
     BLANK,
-    /// Another's, or with data that nobody here knows.
+    /// The root belongs to another origin or cluster, or contains unknown data.
     FOREIGN,
-    /// Nobody can tell now.
+    /// Ownership cannot be determined at the moment.
     UNREADABLE,
-    /// Its marker is not verified by our key.
+    /// The cluster key does not verify the marker.
     KEY_MISMATCH;
 
     public String word() {
@@ -35,82 +36,80 @@ public final class OriginMarkerPolicy {
     }
   }
 
-  /// What we know before looking.
+  /// The catalog's view of the origin.
   ///
-  /// @param row of the catalog, if it has one
-  /// @param catalogEmpty nothing was ever written into the catalog
-  /// @param held the catalog may not be used now
+  /// @param row null if the origin is not in the catalog
+  /// @param catalogEmpty whether the catalog has never stored data
   record Known(String originId, @Nullable OriginRow row, boolean catalogEmpty, boolean held) {
     Known(String originId, @Nullable OriginRow row, boolean catalogEmpty) {
       this(originId, row, catalogEmpty, false);
     }
   }
 
-  /// What a root without a marker holds.
+  /// The contents of a root without a marker.
   public enum Content {
     EMPTY,
-    /// Only what origins of this cluster hold.
+    /// Only directories that Kintsugi creates.
     FAMILIAR,
     STRANGE
   }
 
-  /// What a look showed.
+  /// What a probe found at the root.
   public sealed interface Seen {
     record NoRoot() implements Seen {}
 
     record NoMarker(Content content) implements Seen {}
 
-    /// The beginning of the very marker that the row asks for: its writing was cut short.
+    /// A partial write of the expected marker.
     record Torn() implements Seen {}
 
     record Marked(OriginMarker.Decoded marker) implements Seen {}
 
-    /// Nothing could be seen.
+    /// The probe failed.
     ///
-    /// @param misconfigured it refuses who asks, until somebody changes something
+    /// @param misconfigured whether the backend rejects the configured settings or credentials
     record Failed(String reason, boolean misconfigured) implements Seen {}
 
-    /// This process may open no more files; the place itself may be well.
+    /// The process ran out of file descriptors. The backend may be healthy.
     record Starved(String reason) implements Seen {}
   }
 
-  /// What to do next.
+  /// An action for [OriginInitializer].
   sealed interface Step {
     record CreateRoot() implements Step {}
 
-    /// A row `new` with a fresh incarnation.
+    /// Stores the row as `new` with a random incarnation.
     record SaveNew(@Nullable String replaces) implements Step {}
 
     record WriteMarker() implements Step {}
 
     record MendMarker() implements Step {}
 
-    /// The marker is flushed once more, then the row becomes `ready`: who wrote it may have died
-    /// before it was flushed.
+    /// Flushes the marker, whose writer may have crashed, and stores the row as `ready`.
     record SaveReady() implements Step {}
 
-    /// Nothing more can or need be done.
+    /// Ends initialization with the given state.
     record Stand(Mark mark, @Nullable String reason) implements Step {}
 
-    /// An operator's wish that is not granted.
+    /// Rejects a replacement request.
     record Refuse(String reason, String hint) implements Step {}
   }
 
   private OriginMarkerPolicy() {}
 
-  /// The next step of enrolment. None is taken while the catalog may not be used: what it would
-  /// have to say of this origin is not known.
+  /// Returns the next step. Nothing is changed while the catalog is fenced, because its rows may be
+  /// stale.
   static Step next(Known known, Seen seen) {
     var step = step(known, seen);
     return known.held() && !(step instanceof Step.Stand)
-        ? new Step.Stand(Mark.NEW, "it waits until the catalog is in use")
+        ? new Step.Stand(Mark.NEW, "waiting for the catalog to become available")
         : step;
   }
 
   private static Step step(Known known, Seen seen) {
     var row = known.row();
     if (row != null && row.state().equals(REMOVED)) {
-      return foreign("an origin of this id was removed; its id is never used again");
+      return foreign("an origin with this id was removed, and ids cannot be reused");
     }
     return switch (seen) {
       case Seen.Failed(var reason, _) -> new Step.Stand(Mark.UNREADABLE, reason);
@@ -118,7 +117,7 @@ public final class OriginMarkerPolicy {
       case Seen.NoRoot() ->
           row == null
               ? new Step.CreateRoot()
-              : new Step.Stand(Mark.UNREADABLE, "its folder is not there; is it mounted?");
+              : new Step.Stand(Mark.UNREADABLE, "the root directory does not exist; check that it is mounted");
       case Seen.NoMarker(var content) -> unmarked(known, row, content);
       case Seen.Torn() -> new Step.MendMarker();
       case Seen.Marked(var marker) -> marked(known, row, marker);
@@ -128,13 +127,13 @@ public final class OriginMarkerPolicy {
   private static Step unmarked(Known known, @Nullable OriginRow row, Content content) {
     if (row != null && row.state().equals(READY)) {
       return new Step.Stand(
-          Mark.BLANK, "it bears no marker; if this is a new disk, replace the origin");
+          Mark.BLANK, "the marker is missing; if this is a new disk, replace the origin");
     }
     if (content != Content.EMPTY) {
       return foreign(
           known.catalogEmpty()
               ? "origin holds data that this catalog does not know"
-              : "its folder is not empty and bears no marker");
+              : "the root directory is not empty and has no marker");
     }
     return row == null ? new Step.SaveNew(null) : new Step.WriteMarker();
   }
@@ -142,12 +141,12 @@ public final class OriginMarkerPolicy {
   private static Step marked(Known known, @Nullable OriginRow row, OriginMarker.Decoded decoded) {
     return switch (decoded) {
       case OriginMarker.Decoded.Foreign(var marker) ->
-          foreign("it belongs to another cluster, " + marker.clusterId());
+          foreign("the marker belongs to another cluster, " + marker.clusterId());
       case OriginMarker.Decoded.WrongKey _ ->
           new Step.Stand(
               Mark.KEY_MISMATCH, "the cluster key does not verify the marker of this cluster");
       case OriginMarker.Decoded.Unreadable(var reason) ->
-          new Step.Stand(Mark.UNREADABLE, "its marker cannot be read: " + reason);
+          new Step.Stand(Mark.UNREADABLE, "the marker cannot be read: " + reason);
       case OriginMarker.Decoded.Ours(var marker) -> ours(known, row, marker);
     };
   }
@@ -157,30 +156,30 @@ public final class OriginMarkerPolicy {
       return foreign("origin holds data that this catalog does not know");
     }
     if (!marker.originId().equals(known.originId())) {
-      return foreign("its marker is that of origin " + marker.originId());
+      return foreign("the marker belongs to origin " + marker.originId());
     }
     if (!marker.incarnation().equals(row.incarnation())) {
-      return foreign("its marker is of another incarnation, " + marker.incarnation());
+      return foreign("the marker has another incarnation, " + marker.incarnation());
     }
     return row.state().equals(NEW) ? new Step.SaveReady() : new Step.Stand(Mark.OURS, null);
   }
 
-  /// The first step of a replacement that an operator asked for; [#next] finishes it, but for a
-  /// folder that still holds familiar things, where `WriteMarker` follows at once.
+  /// Returns the first step of an operator's replacement. Once the new marker is written,
+  /// [#nextStep] completes it.
   static Step replace(Known known, Seen seen) {
     if (known.held()) {
-      return new Step.Refuse("the catalog is not in use", "bring the catalog back first");
+      return new Step.Refuse("the catalog is fenced", "Recover the catalog first.");
     }
     var row = known.row();
     if (seen instanceof Seen.NoMarker(var content)) {
       if (content == Content.STRANGE || (content == Content.FAMILIAR && row == null)) {
         return new Step.Refuse(
-            "its folder is not empty", "give the origin an empty folder, then replace it");
+            "the root directory is not empty", "Provide an empty directory, then replace the origin.");
       }
       if (row == null || row.state().equals(REMOVED)) {
         return next(known, seen);
       }
-      // A replacement that was cut short goes on with the incarnation it drew.
+      // An interrupted replacement keeps the incarnation that it already stored.
       return row.state().equals(NEW) ? new Step.WriteMarker() : new Step.SaveNew(row.incarnation());
     }
     var step = next(known, seen);
@@ -188,8 +187,8 @@ public final class OriginMarkerPolicy {
       return new Step.Refuse(
           reason == null ? mark.word() : reason,
           mark == Mark.UNREADABLE
-              ? "mount or mend its folder first"
-              : "only a blank origin can be replaced: give it an empty folder");
+              ? "Mount or repair the root directory first."
+              : "Only a blank origin can be replaced. Provide an empty directory.");
     }
     return step;
   }

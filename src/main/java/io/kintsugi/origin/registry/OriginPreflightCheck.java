@@ -32,7 +32,8 @@ import java.time.Duration;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// One look at an origin before it is taken, or spoken to in another way. It changes nothing there.
+/// Probes a backend before an origin is added or its connection settings change. Writes nothing to
+/// the backend.
 public final class OriginPreflightCheck {
   private final RuntimeEnvironment env;
   private final Context context;
@@ -47,8 +48,8 @@ public final class OriginPreflightCheck {
     this.keys = keys;
   }
 
-  /// Fails with what speaks against it: UNAVAILABLE if it does not answer, CONFLICT if it is not
-  /// what it should be.
+  /// Fails with UNAVAILABLE if the backend is unreachable, and CONFLICT if its contents are
+  /// unsuitable.
   Future<Void> of(OriginDefinition definition, StorageDriver driver) {
     if (definition.holdsFiles()) {
       return ofFiles(definition, driver);
@@ -82,7 +83,7 @@ public final class OriginPreflightCheck {
         .onComplete(_ -> threads.close());
   }
 
-  /// Remembers the root as it is: from now on no other will do.
+  /// Also stores the root's identity in the catalog. Later probes accept only this root.
   private Future<Void> ofFiles(OriginDefinition definition, StorageDriver driver) {
     var threads = new OriginIoExecutor(env, context, definition.id(), "trial", timeout, 1);
     return threads
@@ -92,8 +93,8 @@ public final class OriginPreflightCheck {
             throw refusal(
                 definition,
                 FailureCode.CONFLICT,
-                "it is an origin for shards",
-                "name a folder in which files of yours are");
+                "the directory belongs to a shard origin",
+                "Choose a directory that contains user files.");
           }
           return look;
         })
@@ -106,8 +107,8 @@ public final class OriginPreflightCheck {
                       refusal(
                           definition,
                           FailureCode.CONFLICT,
-                          "its folder is not there",
-                          "make or mount it first"));
+                          "the root directory does not exist",
+                          "Create or mount the directory first."));
               case FileOriginProbeResult.Failed(var why) ->
                   Future.<EmptyResponse>failedFuture(silent(definition, why));
               case FileOriginProbeResult.Starved(var why) ->
@@ -134,7 +135,7 @@ public final class OriginPreflightCheck {
         definition,
         FailureCode.UNAVAILABLE,
         why,
-        "see that it answers, and that the credentials are right");
+        "Check the connection and the credentials.");
   }
 
   private static void judge(
@@ -143,12 +144,12 @@ public final class OriginPreflightCheck {
       @Nullable OriginRow row,
       ShardOriginProbeResult look) {
     if (known.held()) {
-      throw KintsugiException.of(FailureCode.UNAVAILABLE, "the catalog is not in use now");
+      throw KintsugiException.of(FailureCode.UNAVAILABLE, "Cannot check origin " + definition.id() + ": the catalog is fenced");
     }
     boolean missing = look.seen() instanceof Seen.NoRoot;
     if (missing && !isMadeByUs(definition.kind())) {
       throw refusal(
-          definition, FailureCode.CONFLICT, "its folder is not there", "make or mount it first");
+          definition, FailureCode.CONFLICT, "the root directory does not exist", "Create or mount the directory first.");
     }
     var step = OriginMarkerPolicy.next(known, look.seen());
     if (step instanceof Step.Stand(var mark, var reason) && mark != Mark.OURS) {
@@ -157,17 +158,17 @@ public final class OriginPreflightCheck {
           mark == Mark.UNREADABLE ? FailureCode.UNAVAILABLE : FailureCode.CONFLICT,
           reason == null ? mark.word() : reason,
           mark == Mark.UNREADABLE
-              ? "see that it answers, and that the credentials are right"
-              : "give it an empty place of its own");
+              ? "Check the connection and the credentials."
+              : "Use an empty location that no other origin uses.");
     }
     if (row == null && !missing && !look.writable()) {
       throw refusal(
-          definition, FailureCode.CONFLICT, "it takes no writes", "let this node write there");
+          definition, FailureCode.CONFLICT, "the root directory is not writable", "Grant this node write access.");
     }
   }
 
-  /// Whether the folder may be missing: below a mount it would be made beside what is not mounted.
-  /// In a bucket nobody else could make one.
+  /// A missing root on a network share may indicate a missing mount, so it is not created. An S3
+  /// prefix cannot be created in advance.
   private static boolean isMadeByUs(String kind) {
     return kind.equals("local") || kind.equals("s3");
   }
@@ -176,7 +177,7 @@ public final class OriginPreflightCheck {
       OriginDefinition definition, FailureCode code, String reason, String hint) {
     return new KintsugiException(
         code,
-        "origin " + definition.id() + " at " + DriverFactory.place(definition) + ": " + reason,
+        "Cannot use origin " + definition.id() + " at " + DriverFactory.place(definition) + ": " + reason,
         Map.of("what", "origin", "hint", hint));
   }
 }

@@ -43,12 +43,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The origins that this node serves: those of its configuration and those that were defined at run
-/// time, which goes before it. Serves what is new and lets go of what is gone.
+/// Holds the origins of this node and deploys a host verticle for each enabled one. Definitions
+/// come from the configuration file and from the catalog, which takes precedence.
 public final class OriginRegistry {
   private static final Logger LOG = LoggerFactory.getLogger(OriginRegistry.class);
 
-  /// Makes the host of one origin; the listener hears of each change of it.
+  /// Creates the host verticle of one origin.
   public interface Hosting {
     HostedOrigin host(OriginConfig.Member member, StorageDriver driver, Consumer<OriginState> ear);
   }
@@ -65,7 +65,6 @@ public final class OriginRegistry {
   private @Nullable Duration interval;
   private final Set<String> configured = new HashSet<>();
 
-  /// @param news called whenever the state of an origin may have changed
   public OriginRegistry(
       RuntimeEnvironment env,
       Vertx vertx,
@@ -87,19 +86,17 @@ public final class OriginRegistry {
     return entries.values();
   }
 
-  /// Of origins that hold shards.
   public Map<String, OriginDefinition> definitions() {
     return entries.values().stream()
         .filter(entry -> !entry.definition().holdsFiles())
         .collect(Collectors.toMap(e -> e.definition().id(), OriginRegistryEntry::definition));
   }
 
-  /// Of origins that hold shards: nobody who places, scans or collects hears of others.
+  /// Excludes file origins, which take no part in placement, scans or garbage collection.
   public List<OriginState> states() {
     return states(false);
   }
 
-  /// Of origins that hold plain files.
   public List<OriginState> fileStates() {
     return states(true);
   }
@@ -115,7 +112,7 @@ public final class OriginRegistry {
     var entry = entries.get(id);
     if (entry == null) {
       throw KintsugiException.of(
-          FailureCode.NOT_FOUND, "there is no origin " + id, "what", "origin");
+          FailureCode.NOT_FOUND, "Origin " + id + " does not exist", "what", "origin");
     }
     return entry;
   }
@@ -124,7 +121,7 @@ public final class OriginRegistry {
     return entries.containsKey(id);
   }
 
-  /// Whether it stands in the configuration, which would bring it back at the next start.
+  /// Returns whether the configuration file defines the origin, so that a restart would restore it.
   boolean isConfigured(String id) {
     return configured.contains(id);
   }
@@ -135,8 +132,8 @@ public final class OriginRegistry {
         .map(opened -> Objects.requireNonNull(opened).orElseThrow());
   }
 
-  /// Serves all that are known. A local origin of the configuration that cannot be served stops the
-  /// start; one of run time, which nobody could mend then, does not.
+  /// Loads and deploys all origins. A runtime definition never fails startup, because it can only
+  /// be corrected on a running node.
   public Future<Void> start(List<OriginDefinition> ofFile) {
     return known()
         .compose(known -> {
@@ -144,7 +141,7 @@ public final class OriginRegistry {
             configured.add(definition.id());
             if (known.removed().contains(definition.id())) {
               LOG.warn(
-                  "origin={} stands in the configuration, but was removed; it is not used",
+                  "Ignoring a removed origin in the configuration file origin={}",
                   definition.id());
             } else {
               entries.put(definition.id(), new OriginRegistryEntry(definition, 0));
@@ -157,8 +154,8 @@ public final class OriginRegistry {
         });
   }
 
-  /// The configuration is not to show shards as files, nor to put an origin into another. What is
-  /// in use already is not taken away by a start.
+  /// Rejects a configuration file that exposes shards as user files or nests origins. An overlap
+  /// between origins already in use only causes a warning.
   private void requireApart(OriginRegistryEntry entry, Known known) {
     var definition = entry.definition();
     if (entry.version() > 0) {
@@ -167,14 +164,14 @@ public final class OriginRegistry {
     var id = definition.id();
     boolean enrolled = known.enrolled().contains(id);
     if (definition.holdsFiles() && enrolled) {
-      throw conflict("origin " + id + " holds shards; drain and remove it first");
+      throw conflict("Origin " + id + " holds shards and cannot become a file origin. Drain and remove it first.");
     }
     for (var other : neighbours(definition)) {
-      var message = "%s lies in one place with %s".formatted(said(definition), said(other));
+      var message = "%s overlaps %s".formatted(said(definition), said(other));
       if (definition.holdsFiles() ? !other.holdsFiles() : !enrolled) {
-        throw conflict(message + "; give each origin a place of its own");
+        throw conflict("Cannot start: " + message + ". Give each origin a separate location.");
       }
-      LOG.warn("{}: what happens to one happens to the other", message);
+      LOG.warn("Overlapping origins will fail together detail=\"{}\"", message);
     }
   }
 
@@ -182,14 +179,14 @@ public final class OriginRegistry {
     return KintsugiException.of(FailureCode.CONFLICT, message, "what", "origin");
   }
 
-  /// A disk of this machine that is said wrongly is mended before anything is written elsewhere in
-  /// its place. Others, which may lack no more than a credential, hold up nobody.
+  /// A misconfigured local disk from the configuration file fails startup, before data is written
+  /// elsewhere. Other origins, which may only lack a credential, do not.
   private Future<?> begin(OriginRegistryEntry entry) {
     boolean required = entry.version() == 0 && entry.definition().kind().equals("local");
     return required ? serve(entry) : serve(entry).otherwise(cause -> null);
   }
 
-  /// @param enrolled those that bear a marker of ours
+  /// @param initialized the ids of shard origins that have a catalog row and were not removed
   private record Known(
       Set<String> enrolled, Set<String> removed, List<DefinitionRow> rows, List<Drain> drains) {}
 
@@ -212,7 +209,7 @@ public final class OriginRegistry {
     return new DefinitionRow(definition, row.wrappedSecrets(), row.version());
   }
 
-  /// Writes down what was said at run time; answers its version.
+  /// Stores a runtime definition by compare-and-set and returns its new version.
   Future<Long> save(OriginDefinition definition, OriginCredentials secrets, long replaces) {
     var kept = OriginDefinitionMerger.kept(definition, config.getString("dataFolder"));
     var wrapped = wrapping.close(definition.id(), secrets);
@@ -229,7 +226,7 @@ public final class OriginRegistry {
         .collect(Collectors.toSet());
   }
 
-  /// What was said at run time goes before what the configuration says.
+  /// Applies a runtime definition, which overrides the configuration file.
   private Future<Void> learn(DefinitionRow row) {
     var definition = row.definition();
     var old = entries.get(definition.id());
@@ -240,7 +237,7 @@ public final class OriginRegistry {
       var differing = OriginDefinitionMerger.differences(old.definition(), definition);
       if (!differing.isEmpty()) {
         LOG.warn(
-            "origin={} was changed at run time, the configuration says otherwise of {}",
+            "Runtime definition overrides the configuration file origin={} fields={}",
             definition.id(),
             differing);
       }
@@ -256,7 +253,7 @@ public final class OriginRegistry {
     }
   }
 
-  /// Takes note of what others, or a rebuild, have made of the catalog meanwhile.
+  /// Applies the changes that other nodes or a rebuild made in the catalog.
   public Future<Void> reload() {
     return known()
         .compose(known -> {
@@ -294,7 +291,7 @@ public final class OriginRegistry {
         .onSuccess(_ -> news.run());
   }
 
-  /// One of plain files bears no marker by which its id could be met again, so it leaves no row.
+  /// A removed file origin leaves no tombstone row, because it has no marker that could reappear.
   private static boolean isGone(OriginRegistryEntry entry, Known known) {
     var definition = entry.definition();
     return known.removed().contains(definition.id())
@@ -304,7 +301,7 @@ public final class OriginRegistry {
                 .noneMatch(row -> row.definition().id().equals(definition.id())));
   }
 
-  /// Serves an origin, if it is switched on.
+  /// Opens a driver and deploys the host, unless the origin is disabled.
   Future<Void> serve(OriginRegistryEntry entry) {
     var definition = entry.definition();
     if (!definition.enabled()) {
@@ -314,12 +311,11 @@ public final class OriginRegistry {
         .compose(driver -> serve(entry, driver))
         .onFailure(cause -> {
           var failure = KintsugiException.from(cause);
-          LOG.error("origin={} cannot be served: {}", definition.id(), failure.text());
+          LOG.error("Failed to start origin origin={} error={}", definition.id(), failure.text());
           entry.refused(failure.text());
         });
   }
 
-  /// Serves an origin by a driver that was opened for it.
   Future<Void> serve(OriginRegistryEntry entry, StorageDriver driver) {
     var definition = entry.definition();
     var member = new OriginConfig.Member(definition);
@@ -343,7 +339,7 @@ public final class OriginRegistry {
         .mapEmpty();
   }
 
-  /// From now on all origins are probed so often, those that come later too.
+  /// Applies to current and future origins.
   public void probeEvery(Duration said) {
     interval = said;
     entries.values().forEach(entry -> entry.probeEvery(said));
@@ -353,7 +349,7 @@ public final class OriginRegistry {
     return release(entry).compose(_ -> serve(entry));
   }
 
-  /// Lets go of an origin: its threads, timers, watches and open files.
+  /// Stops the host, which releases its threads, timers, watches and files.
   Future<Void> release(OriginRegistryEntry entry) {
     var deployed = entry.deployment();
     if (deployed == null) {
@@ -373,11 +369,11 @@ public final class OriginRegistry {
     return entry == null ? Future.succeededFuture() : release(entry);
   }
 
-  /// One change of an origin at a time.
+  /// Runs a change to an origin, or fails with CONFLICT if another is in progress.
   <T> Future<T> alone(String id, Supplier<Future<T>> work) {
     if (!busy.add(id)) {
       return Future.failedFuture(
-          conflict("origin " + id + " is being changed by somebody else just now"));
+          conflict("Origin " + id + " is being changed by another request; retry later"));
     }
     Future<T> done;
     try {
@@ -388,12 +384,11 @@ public final class OriginRegistry {
     return done.onComplete(_ -> busy.remove(id));
   }
 
-  /// An origin and where it is, for a person.
   static String said(OriginDefinition definition) {
     return "origin " + definition.id() + " at " + DriverFactory.place(definition);
   }
 
-  /// The origins that are in the same place as this one would be, or in whose way it would be.
+  /// Returns the other origins whose location equals, contains or is inside this one's.
   List<OriginDefinition> neighbours(OriginDefinition definition) {
     return entries.values().stream()
         .map(OriginRegistryEntry::definition)

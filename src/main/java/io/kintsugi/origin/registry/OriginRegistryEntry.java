@@ -11,7 +11,8 @@ import java.time.Instant;
 import java.util.ArrayList;
 import org.jspecify.annotations.Nullable;
 
-/// One origin that this node knows of, whether it can be served or not.
+/// The registry's record of one origin: definition, credentials, deployment and last reported
+/// state.
 final class OriginRegistryEntry {
   private OriginDefinition definition;
   private OriginCredentials secrets = OriginCredentials.NONE;
@@ -23,10 +24,11 @@ final class OriginRegistryEntry {
   private long version;
   private boolean draining;
 
-  /// How often it was served, or let go of.
+  /// Incremented on every deployment and undeployment.
   private int life;
 
-  /// @param version of its row in the catalog; 0: it has none
+  /// @param version the version of the stored definition, or 0 if it comes from the configuration
+  ///     file
   OriginRegistryEntry(OriginDefinition definition, long version) {
     this.definition = definition;
     this.version = version;
@@ -48,7 +50,7 @@ final class OriginRegistryEntry {
     return version == 0 ? "file" : "runtime";
   }
 
-  /// Done when its host, if it has one, goes by it.
+  /// Completes when the host, if any, has applied the definition.
   Future<Void> define(OriginDefinition changed, OriginCredentials credentials, long newVersion) {
     definition = changed;
     secrets = credentials;
@@ -77,7 +79,8 @@ final class OriginRegistryEntry {
     return draining;
   }
 
-  /// Nothing is placed there from then on; what was placed before may still be written.
+  /// Draining excludes the origin from placement. Shards that were already placed can still be
+  /// written.
   void drain(boolean leaves) {
     draining = leaves;
   }
@@ -96,7 +99,6 @@ final class OriginRegistryEntry {
     trouble = null;
   }
 
-  /// Why it cannot be served.
   void refused(String why) {
     trouble = why;
   }
@@ -116,19 +118,19 @@ final class OriginRegistryEntry {
     state = null;
   }
 
-  /// A new host is about to serve it; by this number it is known.
+  /// Returns the generation that identifies the next host.
   int begin() {
     return ++life;
   }
 
-  /// What a host says that was let go of meanwhile is of no interest.
+  /// Ignores reports from hosts that have been undeployed.
   void heard(int by, OriginState told) {
     if (by == life) {
       state = told;
     }
   }
 
-  /// The origin as everybody is to see it: what its host says, within what it may be used for.
+  /// Returns the host's state with the capacity limit, write setting and drain applied.
   OriginState told() {
     var seen = state;
     if (seen == null) {
@@ -150,7 +152,7 @@ final class OriginRegistryEntry {
     }
     var reason = seen.reason();
     if (reason == null && over) {
-      reason = "its capacity is used up";
+      reason = "the configured capacity is exhausted";
     }
     return new OriginState(
         seen.id(),
@@ -175,7 +177,7 @@ final class OriginRegistryEntry {
   }
 
   private OriginState unseen() {
-    var why = definition.enabled() ? "it is not served yet" : "it is switched off";
+    var why = definition.enabled() ? "the origin has not started yet" : "the origin is disabled";
     var flags = new ArrayList<String>();
     if (trouble != null) {
       flags.add(OriginState.MISCONFIGURED);

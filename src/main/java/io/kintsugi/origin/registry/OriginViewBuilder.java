@@ -30,18 +30,19 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// What is told of origins: what was said of them, how they are, what they did and what lies there.
+/// Builds the operator's view of origins from their definition, state, I/O counters, drain progress
+/// and cached space usage.
 public final class OriginViewBuilder {
   private static final Logger LOG = LoggerFactory.getLogger(OriginViewBuilder.class);
   private static final Duration COUNT_AGAIN = Duration.ofSeconds(30);
 
-  /// What was counted just now is not counted again for who asks next.
   private static final Duration FRESH = Duration.ofSeconds(1);
 
-  /// Counting takes long where much lies; so many times longer it is left alone.
+  /// The usage query is slow on large catalogs, so its result is cached for this multiple of its
+  /// duration.
   private static final int PAUSE_PER_COUNT = 20;
 
-  /// Whoever asks waits no longer for a count: what was counted before is told then.
+  /// After this time a request uses the previous usage values.
   private static final Duration COUNT_TIMEOUT = Duration.ofSeconds(10);
 
   private static final long WORK_TIMEOUT_MILLIS = 2_000;
@@ -58,7 +59,7 @@ public final class OriginViewBuilder {
     this.news = news;
   }
 
-  /// Counts what lies on each origin, now and again and again.
+  /// Registers the list handler and starts the periodic usage refresh.
   public void start() {
     env.bus().handle(OriginRegistryContract.LIST_VIEWS, this::list);
     env.every(COUNT_AGAIN, this::count);
@@ -86,13 +87,13 @@ public final class OriginViewBuilder {
               return null;
             })
             .onComplete(_ -> {
-              // Also if it was not answered: it may still be counted.
+              // Also back off after a timeout, because the query may still be running.
               var pause = Duration.ofNanos((env.nanos() - began) * PAUSE_PER_COUNT);
               countFrom = env.clock().instant().plus(pause.compareTo(FRESH) > 0 ? pause : FRESH);
               counting = null;
             })
             .recover(cause -> {
-              LOG.debug("usage not counted: {}", KintsugiException.from(cause).text());
+              LOG.debug("Failed to refresh space usage error={}", KintsugiException.from(cause).text());
               return Future.succeededFuture();
             });
     counting = counted.isComplete() ? null : counted;
@@ -114,7 +115,7 @@ public final class OriginViewBuilder {
     return all().map(OriginViews::new);
   }
 
-  /// How much is left to move is told only where it is soon counted.
+  /// Omits the remaining work if counting it fails or times out.
   public Future<Drains> drains() {
     var bus = env.bus();
     return bus.request(
@@ -137,7 +138,7 @@ public final class OriginViewBuilder {
         });
   }
 
-  /// Without origins for plain files, which are no part of the pool.
+  /// Excludes file origins, which are not part of the pool.
   public Future<List<OriginView>> ofShards() {
     return all()
         .map(views -> views.stream().filter(view -> !view.definition().holdsFiles()).toList());

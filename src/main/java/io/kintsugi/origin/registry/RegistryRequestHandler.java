@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Takes origins in, changes them, empties them and lets them go, as operators wish.
+/// Handles operator requests to add, change, drain, rebalance and remove origins.
 public final class RegistryRequestHandler {
   private static final Logger LOG = LoggerFactory.getLogger(RegistryRequestHandler.class);
   private static final String RUNNING = "running";
@@ -70,14 +70,14 @@ public final class RegistryRequestHandler {
         FailureCode.CONFLICT, message, Map.of("what", "origin", "hint", hint));
   }
 
-  /// Tried, then written down, then served: if the process dies in between, the next one finds the
-  /// definition and goes on.
+  /// Probes, stores and then deploys the origin. After a crash, startup deploys any stored
+  /// definition.
   private Future<OriginView> create(CreateOrigin request) {
     var definition = DriverFactory.normal(request.definition());
     requireSecrets(definition, request.secrets());
     var id = definition.id();
     if (registry.has(id)) {
-      throw conflict("there is an origin " + id + " already", "choose another id");
+      throw conflict("Origin " + id + " already exists", "Choose another id.");
     }
     requireFree(definition);
     return registry.alone(
@@ -93,7 +93,7 @@ public final class RegistryRequestHandler {
                         .compose(version -> {
                           var entry = new OriginRegistryEntry(definition, version);
                           registry.add(entry);
-                          LOG.info("origin={} taken in at={}", id, DriverFactory.place(definition));
+                          LOG.info("Origin added origin={} location={}", id, DriverFactory.place(definition));
                           return entry
                               .define(definition, request.secrets(), version)
                               .compose(_ -> registry.serve(entry, driver))
@@ -111,16 +111,16 @@ public final class RegistryRequestHandler {
             })
         .onFailure(cause ->
             LOG.debug(
-                "driver not closed: {}",
+                "Failed to close driver error={}",
                 cause instanceof DriverException e ? e.fault().text() : cause.toString()));
   }
 
   private void requireFree(OriginDefinition definition) {
     for (var neighbour : registry.neighbours(definition)) {
       throw conflict(
-          "%s would lie in one place with %s"
+          "Location %s overlaps %s"
               .formatted(DriverFactory.place(definition), OriginRegistry.said(neighbour)),
-          "give each origin a place of its own; a federated bucket can name a folder within one");
+          "Give each origin a separate location. A federated bucket can use a subdirectory of an existing origin.");
     }
   }
 
@@ -131,7 +131,7 @@ public final class RegistryRequestHandler {
       if (!known.contains(name)) {
         throw KintsugiException.of(
             FailureCode.INVALID_REQUEST,
-            "'" + name + "' is no credential of kind " + definition.kind() + "; known: " + known,
+            "Unknown credential '" + name + "' for kind " + definition.kind() + "; valid credentials: " + known,
             "field",
             "credentials." + name);
       }
@@ -166,7 +166,7 @@ public final class RegistryRequestHandler {
                                 ? Future.succeededFuture()
                                 : registry.release(entry)))
         .compose(_ -> {
-          LOG.info("origin={} changed", id);
+          LOG.info("Origin changed origin={}", id);
           return registry.reload();
         })
         .compose(_ -> views.of(id));
@@ -188,7 +188,7 @@ public final class RegistryRequestHandler {
                         .compose(_ -> registry.serve(entry, driver))));
   }
 
-  /// What may still be written to is not empty for good: it is drained first.
+  /// Requires a drain first, even if the origin is empty, because it could still receive writes.
   private Future<OriginRemoved> remove(RemoveOrigin request) {
     var id = request.originId();
     if (!registry.has(id)) {
@@ -197,8 +197,8 @@ public final class RegistryRequestHandler {
     var entry = registry.require(id);
     if (entry.definition().holdsFiles() && registry.isConfigured(id)) {
       throw conflict(
-          "origin " + id + " stands in the configuration file",
-          "take it out there and start again, or switch it off with enabled=false");
+          "Cannot remove origin " + id + ": it is defined in the configuration file",
+          "Remove it from the file and restart, or disable it with enabled=false.");
     }
     boolean enrolled = entry.told().incarnation() != null;
     if (enrolled && !entry.isDraining() && !request.force()) {
@@ -208,7 +208,7 @@ public final class RegistryRequestHandler {
               Future.failedFuture(
                   new KintsugiException(
                       FailureCode.CONFLICT,
-                      "origin %s is in use, %d segments have a shard there"
+                      "Origin %s is in use: %d segments have a shard on it"
                           .formatted(id, view.usage().segments()),
                       Map.of(
                           "what",
@@ -216,7 +216,7 @@ public final class RegistryRequestHandler {
                           "segments",
                           Long.toString(view.usage().segments()),
                           "hint",
-                          "drain it first, or say force=true if what lies there is lost"))));
+                          "Drain it first, or set force=true if its data is lost."))));
     }
     return drop(request);
   }
@@ -229,12 +229,12 @@ public final class RegistryRequestHandler {
             env.bus()
                 .request(CatalogRegistryContract.DROP_ORIGIN, new DropOrigin(id, request.force()))
                 .compose(dropped -> {
-                  LOG.warn("origin={} removed segments={}", id, dropped.segments());
+                  LOG.warn("Origin removed origin={} segments={}", id, dropped.segments());
                   return registry.forget(id).map(new OriginRemoved(id, dropped.segments()));
                 }));
   }
 
-  /// One that was taken out of the configuration is missed until somebody lets it go.
+  /// Removes an origin that is no longer configured but still has a catalog row.
   private Future<OriginRemoved> removeUnnamed(RemoveOrigin request) {
     return env.bus()
         .request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows())
@@ -268,7 +268,7 @@ public final class RegistryRequestHandler {
         })
         .compose(_ -> {
           entry.drain(!request.action().equals("cancel"));
-          LOG.info("origin={} drain={}", id, request.action());
+          LOG.info("Drain updated origin={} action={}", id, request.action());
           return registry.reload();
         })
         .compose(_ -> views.drains())
@@ -278,8 +278,8 @@ public final class RegistryRequestHandler {
   private static void requireShards(OriginRegistryEntry entry) {
     if (entry.definition().holdsFiles()) {
       throw conflict(
-          "origin " + entry.definition().id() + " holds no shards, but plain files",
-          "there is nothing to move");
+          "Origin " + entry.definition().id() + " is a file origin and has no shards to move",
+          "Choose a shard origin.");
     }
   }
 
@@ -288,7 +288,7 @@ public final class RegistryRequestHandler {
       case "start" -> RUNNING;
       case "pause", "resume", "cancel" -> {
         if (running == null) {
-          throw conflict("origin " + request.originId() + " is not being drained", "start a drain");
+          throw conflict("Origin " + request.originId() + " is not being drained", "Start a drain first.");
         }
         yield request.action().equals("resume") ? RUNNING : "paused";
       }

@@ -16,15 +16,15 @@ import java.util.TreeSet;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Origins that hold shards of this catalog and are not named any more, neither in the
-/// configuration nor at run time.
+/// Detects at startup shard origins that the catalog uses but that are no longer defined, in the
+/// configuration file or at runtime.
 public final class UnconfiguredOriginCheck {
   private static final Logger LOG = LoggerFactory.getLogger(UnconfiguredOriginCheck.class);
 
   private UnconfiguredOriginCheck() {}
 
-  /// Fails if all of them are missed, and not one object lies elsewhere: that is the configuration
-  /// of another node, or none was found, and whatever is written would go to the wrong places.
+  /// Warns about unconfigured origins. Fails with CONFLICT if the catalog has data and all its
+  /// origins are unconfigured, which indicates a wrong or missing configuration file.
   public static Future<Void> look(RuntimeEnvironment env, List<OriginDefinition> ofFile) {
     var bus = env.bus();
     var cluster = bus.request(CatalogOriginContract.GET_CLUSTER, new GetCluster());
@@ -46,12 +46,10 @@ public final class UnconfiguredOriginCheck {
           if (missed.size() == all) {
             throw new KintsugiException(
                 FailureCode.CONFLICT,
-                "all objects lie on origins that the configuration does not name: "
-                    + who
-                    + "; is it the right one (--config)? Name these too, and drain them, to move to others",
+                "All objects are on origins that are not in the configuration: " + who + ". Check the --config option. To migrate, keep these origins configured and drain them.",
                 Map.of("what", "origin"));
           }
-          LOG.warn("origins that hold shards are not named in the configuration: {}", who);
+          LOG.warn("Origins with shards are not in the configuration origins={}", who);
           return null;
         });
   }

@@ -1,4 +1,5 @@
-/// Describe this package.
+/// Manages the lifecycle of origins: definitions, marker initialization, deployment, draining and
+/// removal.
 @NullMarked
 package io.kintsugi.origin.registry;
 

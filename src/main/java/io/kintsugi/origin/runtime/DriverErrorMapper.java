@@ -7,12 +7,12 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import org.jspecify.annotations.Nullable;
 
-/// What the fault of a place means to those who asked its origin.
+/// Maps driver errors to the failure codes of the bus API.
 @Pure
 public final class DriverErrorMapper {
   private DriverErrorMapper() {}
 
-  /// The fault inside a failure, if it is a driver's.
+  /// Returns the driver error, or null if the cause is not a [DriverException].
   public static @Nullable DriverError fault(Throwable cause) {
     return cause instanceof DriverException e ? e.fault() : null;
   }
@@ -39,6 +39,6 @@ public final class DriverErrorMapper {
               FailureCode.UNAVAILABLE;
         };
     var what = code == FailureCode.NOT_FOUND ? "shard" : "origin";
-    return KintsugiException.of(code, "origin " + originId + ": " + fault.text(), "what", what);
+    return KintsugiException.of(code, "Origin " + originId + ": " + fault.text(), "what", what);
   }
 }

@@ -31,12 +31,14 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// An origin for plain files: whether its root is the one that was registered, how it fares, and
-/// the only way to its files. It bears no marker: all that is written there are files of people,
-/// and a little of the store's own beside them, in folders that are shown to nobody.
+/// A running origin that holds user files. All I/O goes through this class, which checks the root
+/// and records the results for health tracking.
+///
+/// A file origin has no marker. It is recognized by the identity of its root directory, which is
+/// stored in the catalog.
 public final class FileOrigin implements MonitoredOrigin {
   private static final Logger LOG = LoggerFactory.getLogger(FileOrigin.class);
-  private static final String NOT_LOOKED = "not looked at yet";
+  private static final String NOT_LOOKED = "not probed yet";
 
   private final RuntimeEnvironment env;
   private final OriginConfig.Member member;
@@ -53,7 +55,7 @@ public final class FileOrigin implements MonitoredOrigin {
   private final Map<String, Future<Void>> changing = new HashMap<>();
   private FileOriginProbeResult.Verdict verdict = FileOriginProbeResult.Verdict.UNREADABLE;
 
-  /// What could not be read last, if nothing was since.
+  /// The path of the last I/O error, or null if an operation has succeeded since.
   private @Nullable String spoilt;
 
   private @Nullable Future<OriginState> checking;
@@ -85,7 +87,7 @@ public final class FileOrigin implements MonitoredOrigin {
     return directories;
   }
 
-  /// Whether folders are things of their own there, which links may pose as.
+  /// Returns whether the backend has real directories, and therefore possibly symbolic links.
   public boolean hasDirectories() {
     return !member.kind().equals("s3");
   }
@@ -115,7 +117,7 @@ public final class FileOrigin implements MonitoredOrigin {
             }));
   }
 
-  /// Takes whatever stands there now for the place that is meant.
+  /// Registers the directory that is currently at the path as the root.
   @Override
   public Future<OriginState> replace() {
     var running = checking;
@@ -165,7 +167,7 @@ public final class FileOrigin implements MonitoredOrigin {
                 new FileOriginProbeResult.Failed(KintsugiException.from(cause).text())));
   }
 
-  /// The first root that is ever seen is the one that is meant.
+  /// Registers the first root ever seen, and upgrades a legacy identity.
   private Future<FileOriginProbeResult> learn(FileOriginProbeResult found) {
     return found instanceof FileOriginProbeResult.Seen(var identity, _, var renamed)
             && (root == null || renamed)
@@ -190,7 +192,7 @@ public final class FileOrigin implements MonitoredOrigin {
     var now = FileOriginProbeResult.judge(found, root);
     var why = FileOriginProbeResult.reason(found, root);
     if (now != verdict) {
-      LOG.info("origin={} files={} reason={}", id(), now, why);
+      LOG.info("File origin root changed origin={} root={} reason={}", id(), now, why);
     }
     verdict = now;
     look = found;
@@ -216,24 +218,23 @@ public final class FileOrigin implements MonitoredOrigin {
   public void requireReadable() {
     requireOurs("read");
     if (!member.readEnabled()) {
-      throw unavailable("is switched off for reading");
+      throw unavailable("is disabled for reading");
     }
     requireAnswering();
   }
 
-  /// What would wait for its deadline behind others that do is refused at once.
+  /// Fails fast instead of queuing behind hung operations.
   private void requireAnswering() {
     if (vitals.fitness().isHung()) {
       throw unavailable("hangs");
     }
   }
 
-  /// Whether anything may be written there at all.
   public boolean isWritable() {
     return verdict == FileOriginProbeResult.Verdict.OURS && member.writeEnabled();
   }
 
-  /// Whether a file was written there since this process began.
+  /// Returns whether a file was written since the origin started.
   boolean isWritten() {
     return written;
   }
@@ -245,28 +246,27 @@ public final class FileOrigin implements MonitoredOrigin {
   public void requireWritable() {
     requireOurs("written to");
     if (!member.writeEnabled()) {
-      throw unavailable("is switched off for writing");
+      throw unavailable("is disabled for writing");
     }
     requireAnswering();
   }
 
   public KintsugiException unavailable(String why) {
     return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "origin " + id() + " " + why, "what", "origin");
+        FailureCode.UNAVAILABLE, "Origin " + id() + " " + why, "what", "origin");
   }
 
-  /// One operation as the breaker of its kind lets it through.
   public <T> Future<T> guarded(IoOperationType operation, Supplier<Future<T>> work) {
     return vitals.guarded(operation, work);
   }
 
-  /// Does something under the root that was registered, and no other.
+  /// Runs a blocking task if the origin is readable and its root is the registered one.
   public <T> Future<T> open(OriginIoExecutor.Work<T> work, Consumer<T> late) {
     requireReadable();
     return meant(work, late);
   }
 
-  /// Changes something under the root that was registered, and no other.
+  /// Runs a blocking task if the origin is writable and its root is the registered one.
   public <T> Future<T> change(OriginIoExecutor.Work<T> work, Consumer<T> late) {
     requireWritable();
     return meant(work, late);
@@ -286,18 +286,18 @@ public final class FileOrigin implements MonitoredOrigin {
     try {
       if (!driver.identity().key().equals(meant)) {
         throw new DriverException(
-            new DriverError.Disconnected("", "another folder stands where it was registered"));
+            new DriverError.Disconnected("", "the root is a different directory than the registered one"));
       }
     } catch (DriverException e) {
       if (e.fault() instanceof DriverError.NotFound) {
-        // That the root is gone says nothing of what lies below it.
-        throw new DriverException(new DriverError.Disconnected("", "its folder is not there"), e);
+        // A missing root must not be reported as a missing file.
+        throw new DriverException(new DriverError.Disconnected("", "the root directory does not exist"), e);
       }
       throw e;
     }
   }
 
-  /// Lets those who change what bears a name do so one after the other.
+  /// Serializes modifications of one path.
   public <T> Future<T> alone(String path, Supplier<Future<T>> work) {
     var before = changing.getOrDefault(path, Future.succeededFuture());
     var mine = before.compose(_ -> work.get());
@@ -322,8 +322,8 @@ public final class FileOrigin implements MonitoredOrigin {
     return failed(operation, cause, "");
   }
 
-  /// What to tell of work that failed. Something that is not there is only told as such while the
-  /// root is the one that is meant, and the folder is there that it was looked for in.
+  /// Records a failure and returns it as a failed future. NOT_FOUND becomes UNAVAILABLE unless the
+  /// registered root and the required directory still exist.
   public <T> Future<T> failed(IoOperationType operation, Throwable cause, String within) {
     var failure = fail(operation, cause);
     if (!failure.is(FailureCode.NOT_FOUND)) {
@@ -344,19 +344,20 @@ public final class FileOrigin implements MonitoredOrigin {
     var why = fail(operation, cause);
     return OriginFileReadContract.NO_DIRECTORY.equals(why.detail("what"))
         ? why
-        : unavailable("cannot tell: " + why.text());
+        : unavailable("cannot confirm that the file is missing: " + why.text());
   }
 
-  /// Takes note of failed work; answers what to tell the asker.
+  /// Records a failed operation and returns the failure for the caller.
   public KintsugiException fail(IoOperationType operation, Throwable cause) {
     var told = DriverErrorMapper.of(id(), cause);
     switch (DriverErrorMapper.fault(cause)) {
       case DriverError.NotFound(var name) -> {
         return KintsugiException.of(
-            FailureCode.NOT_FOUND, "origin " + id() + " has no file " + name, "what", "file");
+            FailureCode.NOT_FOUND, "Origin " + id() + " has no file " + name, "what", "file");
       }
       case DriverError.Unsayable _ -> {
-        // Whoever asks for it says nothing of the place; whoever writes it needs another one.
+        // An unsupported name does not affect health: the file cannot exist here and must be
+        // written elsewhere.
         return operation == IoOperationType.WRITE
             ? told
             : KintsugiException.of(FailureCode.NOT_FOUND, told.text(), "what", "file");
@@ -385,20 +386,19 @@ public final class FileOrigin implements MonitoredOrigin {
         : told;
   }
 
-  /// Whether a fault says something of one file alone, as far as can be told.
   private static boolean isOfOne(@Nullable DriverError fault) {
     return (fault instanceof DriverError.Denied || fault instanceof DriverError.Io)
         && !fault.name().isEmpty();
   }
 
-  /// Something there errs, which may be of it alone.
+  /// Records an error that may affect only one path.
   public void doubt(IoOperationType operation, DriverError fault) {
     vitals.doubt(operation, DriverErrorMapper.of(id(), new DriverException(fault)));
     vitals.tell();
   }
 
-  /// One file that cannot be read says nothing of the rest, so the place is looked at before it is
-  /// called ill; the next one in a row says it at once.
+  /// An error on one file only triggers a probe. A consecutive error on a different file counts
+  /// against the origin.
   private void spoil(IoOperationType operation, String name, KintsugiException told) {
     boolean another = spoilt != null && !spoilt.equals(name);
     spoilt = name;

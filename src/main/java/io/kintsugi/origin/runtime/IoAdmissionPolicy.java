@@ -3,27 +3,23 @@ package io.kintsugi.origin.runtime;
 import io.kintsugi.core.Pure;
 import java.time.Duration;
 
-/// Decides how much work an origin is given. One that comes back after it was down gets little at
-/// first, however many wait for it; and none is taken that could not be begun in time.
+/// Limits the load on an origin. After an outage, concurrency restarts at one and doubles in steps.
+/// Tasks that could not start before their deadline are rejected.
 ///
-/// @param threads it has
-/// @param width how many of them work now
-/// @param meanNanos what one piece took lately
+/// @param threads the maximum concurrency
+/// @param meanNanos the exponential moving average of task duration
 @Pure
 record IoAdmissionPolicy(int threads, int width, long meanNanos) {
-  /// So many of the last pieces make the mean, about.
   private static final int MEMORY = 16;
 
   static IoAdmissionPolicy of(int threads) {
     return new IoAdmissionPolicy(threads, threads, 0);
   }
 
-  /// The origin has come back.
   IoAdmissionPolicy narrow() {
     return new IoAdmissionPolicy(threads, 1, meanNanos);
   }
 
-  /// It has borne what it was given for a while.
   IoAdmissionPolicy wider() {
     return new IoAdmissionPolicy(threads, Math.min(threads, 2 * width), meanNanos);
   }
@@ -36,9 +32,9 @@ record IoAdmissionPolicy(int threads, int width, long meanNanos) {
     return new IoAdmissionPolicy(threads, width, meanNanos + (nanos - meanNanos) / MEMORY);
   }
 
-  /// Whether one more piece would wait for longer than somebody waits for it.
+  /// Returns whether the estimated queue time of a new task exceeds its timeout.
   ///
-  /// @param waiting pieces that are under way or come before it
+  /// @param pendingTasks running and queued tasks
   boolean isTooMuch(int waiting, Duration timeout) {
     return (long) (waiting / width) * meanNanos > timeout.toNanos();
   }

@@ -30,8 +30,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The journal files of one origin. Those that this process appends to are kept open; what another
-/// life wrote is only read.
+/// Appends to, lists, reads and removes the catalog journal files on one origin. Files that this
+/// process created stay open for appending; all others are never modified.
 public final class JournalFileStore {
   private static final Logger LOG = LoggerFactory.getLogger(JournalFileStore.class);
   private static final int READ_BYTES_MAX =
@@ -39,17 +39,17 @@ public final class JournalFileStore {
 
   private static final int PAGE_ENTRIES = 1000;
 
-  /// So much of a file that grows is zeros behind its last record: where a disk runs full, that is
-  /// room for the records of those who make room on it.
+  /// Zeros written ahead of the last record, so that deletions can still be journaled on a full
+  /// disk.
   private static final int AHEAD_BYTES = 256 * 1024;
 
-  /// A file that grows, or none yet.
+  /// A file that is open for appending.
   ///
-  /// @param sizeBytes of its records
-  /// @param madeBytes up to which there is room already
-  /// @param losses of its origin when it was begun
+  /// @param sizeBytes the end of the last record
+  /// @param allocatedBytes the end of the preallocated space
+  /// @param syncEpoch the origin's sync epoch when the file was created
   private record Open(StorageDriver.Appending file, long sizeBytes, long madeBytes, int losses) {
-    /// Writes a record behind the others, and flushes it if it is to; blocks.
+    /// Appends a record and flushes it if the mode requires that. Blocks.
     Open append(ByteBuffer record, Manner manner) throws DriverException {
       long end = sizeBytes + record.remaining();
       long made = manner.ahead() ? makeRoom(end) : madeBytes;
@@ -71,7 +71,7 @@ public final class JournalFileStore {
         file.write(ByteBuffer.allocate((int) (end + AHEAD_BYTES - from)), from);
         return end + AHEAD_BYTES;
       } catch (DriverException e) {
-        // The record itself may still find room, or will say that there is none.
+        // The record itself may still fit; otherwise its own write fails.
         if (e.fault() instanceof DriverError.Full) {
           return madeBytes;
         }
@@ -80,14 +80,12 @@ public final class JournalFileStore {
     }
   }
 
-  /// How one record comes to lie.
+  /// How a record is written.
   ///
-  /// @param ahead room is made for those that follow
-  /// @param flush it must survive a loss of power from now on
-  /// @param last nothing follows
+  /// @param last whether the file is closed afterwards
   private record Manner(boolean ahead, boolean flush, boolean last) {
-    /// Where files do not grow, a flush is the end of one: then each record is a file of its own,
-    /// and a snapshot, which counts only when it is whole, is flushed only then.
+    /// On a backend that cannot append, a flush completes the file. Each log record then becomes
+    /// its own file, and a snapshot is flushed only at its end.
     static Manner of(boolean grows, boolean snapshot, boolean last) {
       return new Manner(
           grows && !snapshot && !last, grows || !snapshot || last, last || !(grows || snapshot));
@@ -101,8 +99,8 @@ public final class JournalFileStore {
     this.origin = origin;
   }
 
-  /// A file that is being appended to is not in the map, so that no two appends meet; one that an
-  /// append failed on never comes back.
+  /// The file is taken out of the map during the append, which excludes concurrent appends. It is
+  /// put back only on success.
   public Future<JournalAppended> append(AppendJournal request) {
     var name = name(request.name());
     origin.requireAppendable(request.incarnation());
@@ -114,7 +112,7 @@ public final class JournalFileStore {
       }
       throw KintsugiException.of(
           FailureCode.CONFLICT,
-          "journal file " + request.name() + " has " + size + " bytes, not " + request.offset());
+          "Cannot append to journal file " + request.name() + " at offset " + request.offset() + ": expected offset " + size);
     }
     if (before == null) {
       leaveOthers(name);
@@ -139,8 +137,8 @@ public final class JournalFileStore {
     });
   }
 
-  /// A file that may have lost its name takes bytes still, and so does one on a disk whose place a
-  /// copy of it took: neither is written to again.
+  /// Discards a file from an earlier sync epoch. It would accept writes although its name may be
+  /// lost or its disk replaced.
   private @Nullable Open take(String fileName) {
     var grown = open.remove(fileName);
     if (grown == null || grown.losses() == origin.losses()) {
@@ -150,8 +148,8 @@ public final class JournalFileStore {
     return null;
   }
 
-  /// Whoever begins a file writes to no other of its kind any more: those that were given up, for
-  /// want of an answer in time, would stay open for ever.
+  /// A new log or snapshot file supersedes the open files of the same type, which would otherwise
+  /// leak after a caller's timeout.
   private void leaveOthers(JournalFileName begun) {
     var left =
         open.keySet().stream()
@@ -170,10 +168,10 @@ public final class JournalFileStore {
 
   private Future<JournalAppended> appended(AppendJournal request, Open grown, Manner manner) {
     try {
-      // What was written to a disk that is no longer ours must not be acknowledged.
+      // Never acknowledge a write to a disk that has been replaced.
       origin.requireOurs(request.incarnation());
       if (grown.losses() != origin.losses()) {
-        throw origin.unavailable("may have lost the journal's file");
+        throw origin.unavailable("may have lost journal file " + request.name());
       }
     } catch (KintsugiException lost) {
       origin.release(grown.file());
@@ -192,9 +190,9 @@ public final class JournalFileStore {
   private Open grow(String path, Open before, InlineBytes bytes, Manner manner)
       throws DriverException {
     var grown = before.append(bytes.view(), manner);
-    // A file that lost its name still takes bytes.
+    // An open file still accepts writes after it is unlinked.
     if (origin.driver().canAppend() && origin.driver().sizeOf(path) < grown.sizeBytes()) {
-      throw new DriverException(new DriverError.Io(path, "not found under its name after a flush"));
+      throw new DriverException(new DriverError.Io(path, "file is missing or truncated after a flush"));
     }
     return grown;
   }
@@ -214,7 +212,7 @@ public final class JournalFileStore {
     }
   }
 
-  /// Records come one behind the other anyhow.
+  /// Ignores positions, because records are written in order.
   private static StorageDriver.Appending inTurn(StorageDriver.Writing file) {
     return new StorageDriver.Appending() {
       @Override
@@ -234,7 +232,8 @@ public final class JournalFileStore {
     };
   }
 
-  /// Whosever the origin is: its marker says whose, and the journal's own seals say the rest.
+  /// Does not require ownership. The caller checks the returned marker identity and authenticates
+  /// the records.
   public Future<JournalFiles> list() {
     return origin.open(this::look, _ -> {}).recover(this::failed);
   }
@@ -277,7 +276,7 @@ public final class JournalFileStore {
       }
       throw e;
     }
-    // Read once to learn which cluster it names, and again to hold it to that.
+    // Decode once to learn the cluster id, and again to verify the marker against it.
     var claimed =
         OriginMarker.decode(bytes, "", origin.keys())
                 instanceof OriginMarker.Decoded.Foreign(var marker)
@@ -294,7 +293,7 @@ public final class JournalFileStore {
     int length = request.lengthBytes();
     if (request.offset() < 0 || length < 1 || length > READ_BYTES_MAX) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "1 to " + READ_BYTES_MAX + " bytes can be read at once");
+          FailureCode.INVALID_REQUEST, "A journal read needs a non-negative offset and a length of 1 to " + READ_BYTES_MAX + " bytes");
     }
     return origin
         .open(() -> bytes(name.path(), request.offset(), length), _ -> {})
@@ -310,7 +309,7 @@ public final class JournalFileStore {
     }
   }
 
-  /// Only files of the journal's own names; one that is being written stays.
+  /// Removes the named journal files, except those that are open for appending.
   public Future<EmptyResponse> remove(RemoveJournal request) {
     origin.requireAppendable(request.incarnation());
     request.names().forEach(JournalFileStore::name);
@@ -327,7 +326,7 @@ public final class JournalFileStore {
             _ -> {})
         .onSuccess(_ ->
             LOG.info(
-                "origin={} journal files removed names={} because={}",
+                "Journal files removed origin={} names={} reason={}",
                 origin.id(),
                 names,
                 request.evidence()))
@@ -342,6 +341,6 @@ public final class JournalFileStore {
     return JournalFileName.parse(fileName)
         .orElseThrow(() ->
             KintsugiException.of(
-                FailureCode.INVALID_REQUEST, "not a journal file's name: " + fileName));
+                FailureCode.INVALID_REQUEST, "Invalid journal file name: " + fileName));
   }
 }

@@ -5,19 +5,18 @@ import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
 import io.kintsugi.origin.health.OriginHealthTracker;
 import io.vertx.core.Future;
 
-/// One origin as its host looks after it, whatever lies there.
+/// The health operations common to shard and file origins.
 public interface MonitoredOrigin {
   OriginState state();
 
   OriginHealthTracker vitals();
 
-  /// Probes now; a probe under way serves all who ask meanwhile.
+  /// Probes the origin. Concurrent callers share one probe.
   Future<OriginState> check();
 
-  /// Takes what stands there now for what is meant.
+  /// Adopts the storage that is currently at the origin's location.
   Future<OriginState> replace();
 
-  /// All figures of its health.
   default OriginHealth health() {
     return vitals().report(state());
   }

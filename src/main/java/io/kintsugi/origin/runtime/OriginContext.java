@@ -10,11 +10,9 @@ import io.vertx.core.Context;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
 
-/// What an origin works with.
+/// The resources of one running origin: driver, executors, circuit breakers and configuration.
 ///
-/// @param threads its own
-/// @param probes those of its probes: a busy origin must not look like a dead one
-/// @param rules by which it is judged
+/// @param probeExecutor separate from `ioExecutor`, so that a busy origin does not fail its probes
 public record OriginContext(
     RuntimeEnvironment env,
     OriginConfig settings,
@@ -24,9 +22,7 @@ public record OriginContext(
     OriginIoExecutor probes,
     HealthThresholds rules,
     CircuitBreakerGroup breakers) {
-  /// Must be called on the context that the origin lives on.
-  ///
-  /// @param config of its verticle
+  /// Creates the resources. Must be called on the context of the origin's host.
   public static OriginContext of(
       Vertx vertx,
       Context context,
@@ -49,7 +45,7 @@ public record OriginContext(
         new CircuitBreakerGroup(vertx, env, id, rules.slow()));
   }
 
-  /// Closes the driver and lets the threads end, as soon as they have nothing to do.
+  /// Closes the driver asynchronously and stops the threads once they are idle.
   public void close() {
     threads.release(() -> {
       driver.close();

@@ -16,26 +16,25 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The few platform threads that one origin has for itself, so that its hanging stops nobody else.
+/// Runs the blocking I/O of one origin on dedicated platform threads, so that a hung backend cannot
+/// affect others.
 ///
-/// Work is asked for on the verticle's context and answered there, at the latest after its
-/// deadline. A thread that hangs stays lost until the operating system lets it go; while all hang,
-/// new work is refused at once.
+/// Tasks are submitted and completed on the host's context and fail with TIMEOUT at their deadline.
+/// A stuck thread is unavailable until its system call returns. While all threads are stuck, new
+/// tasks fail immediately.
 public final class OriginIoExecutor {
   private static final Logger LOG = LoggerFactory.getLogger(OriginIoExecutor.class);
 
-  /// Work that waits for a thread; more is refused.
   private static final int MAX_WAITING = 4096;
 
   private static final long IDLE_SECONDS = 60;
 
-  /// How long an origin that has come back bears what it is given before it is given more.
+  /// The time between concurrency increases after an outage.
   static final Duration STEP = Duration.ofSeconds(1);
 
-  /// After so long without an answer somebody should look.
+  /// Pending tasks without any completion for this long count as a stall.
   static final Duration SILENCE = Duration.ofSeconds(5);
 
-  /// Blocking work.
   public interface Work<T> {
     T call() throws DriverException;
   }
@@ -54,7 +53,7 @@ public final class OriginIoExecutor {
   private Runnable whenSilent = () -> {};
   private boolean closed;
 
-  /// @param purpose for which an origin has threads of their own
+  /// @param purpose becomes part of the thread names
   public OriginIoExecutor(
       RuntimeEnvironment env,
       Context context,
@@ -84,8 +83,7 @@ public final class OriginIoExecutor {
     pool.allowCoreThreadTimeOut(true);
   }
 
-  /// Calls back when work is asked for and nothing has come back for a while, though some was under
-  /// way: long before its deadline.
+  /// Sets the callback for a stall, which is detected on submission and well before tasks time out.
   public void whenSilent(Runnable listener) {
     whenSilent = listener;
   }
@@ -100,22 +98,22 @@ public final class OriginIoExecutor {
     }
   }
 
-  /// Runs work within the usual time.
+  /// Runs a task with the default timeout.
   public <T> Future<T> run(Work<T> work) {
     return run(deadline, work, _ -> {});
   }
 
-  /// Opens something within the usual time; `late` closes what came after nobody waited for it.
+  /// Runs a task with the default timeout. `onLateResult` releases a result that arrives after it.
   <T> Future<T> open(Work<T> work, Consumer<T> late) {
     return run(deadline, work, late);
   }
 
   public <T> Future<T> run(Duration limit, Work<T> work, Consumer<T> late) {
     if (closed) {
-      return Future.failedFuture(unavailable("is being stopped"));
+      return Future.failedFuture(unavailable("is shutting down"));
     }
     if (isStuck() || waiting >= MAX_WAITING || intake.isTooMuch(waiting, limit)) {
-      return Future.failedFuture(unavailable(isStuck() ? "hangs" : "has too much to do"));
+      return Future.failedFuture(unavailable(isStuck() ? "hangs" : "is overloaded; retry later"));
     }
     listen();
     var job = new Job<>(work, late);
@@ -125,18 +123,19 @@ public final class OriginIoExecutor {
     return job.promise.future();
   }
 
-  /// Runs work whose end nobody awaits, such as a close; it is never refused.
+  /// Runs a task such as a close, without a deadline or admission check.
   public void release(Work<?> work) {
     pool.execute(() -> {
       try {
         work.call();
       } catch (DriverException e) {
-        LOG.debug("origin={} release failed: {}", originId, e.fault().text());
+        LOG.debug("Cleanup task failed origin={} error={}", originId, e.fault().text());
       }
     });
   }
 
-  /// The origin was down and is back: whoever waited for it comes now, and is let in by and by.
+  /// Drops concurrency to one and ramps it up, so that the backlog does not overload a recovered
+  /// origin.
   public void recovered() {
     boolean widens = !intake.isWhole();
     intake = intake.narrow();
@@ -163,7 +162,7 @@ public final class OriginIoExecutor {
     }
   }
 
-  /// How many threads have been hanging past their deadline.
+  /// Returns the number of threads that are blocked past their deadline.
   public int stuck() {
     return stuck;
   }
@@ -172,7 +171,7 @@ public final class OriginIoExecutor {
     return stuck >= threads;
   }
 
-  /// When the first of those that hang came to.
+  /// Returns when the number of stuck threads last rose from zero.
   public long stuckSinceNanos() {
     return stuckSinceNanos;
   }
@@ -185,8 +184,7 @@ public final class OriginIoExecutor {
     return deadline.toNanos();
   }
 
-  /// Takes no more work; files may still be closed, and threads end as soon as they have nothing to
-  /// do.
+  /// Rejects new tasks except cleanup. Threads exit once they are idle.
   public void close() {
     closed = true;
     pool.setKeepAliveTime(1, TimeUnit.MILLISECONDS);
@@ -194,10 +192,10 @@ public final class OriginIoExecutor {
 
   private KintsugiException unavailable(String why) {
     return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "origin " + originId + " " + why, "what", "origin");
+        FailureCode.UNAVAILABLE, "Origin " + originId + " " + why, "what", "origin");
   }
 
-  /// One piece of work. `started` alone crosses threads; the rest is the context's.
+  /// A submitted task. `state` is the only mutable field that is shared between threads.
   private final class Job<T> implements Runnable {
     private final Work<T> work;
     private final Consumer<T> late;
@@ -244,7 +242,7 @@ public final class OriginIoExecutor {
       }
       promise.tryFail(
           KintsugiException.of(
-              FailureCode.TIMEOUT, "origin " + originId + " did not answer in time"));
+              FailureCode.TIMEOUT, "Origin " + originId + " did not respond in time"));
     }
 
     private void succeed(T value, long nanos) {

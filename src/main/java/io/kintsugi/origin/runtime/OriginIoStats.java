@@ -5,7 +5,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 
-/// Counts what an origin is asked to do and what comes of it.
+/// Counts the reads, writes, bytes and errors of one origin.
 public final class OriginIoStats {
   private long reads;
   private long writes;
@@ -35,7 +35,7 @@ public final class OriginIoStats {
         .onFailure(this::failed);
   }
 
-  /// What is not there, or was called off by who asked, is no error of the origin.
+  /// Missing files, cancellations and invalid requests do not count as origin errors.
   void failed(Throwable cause) {
     var failure = KintsugiException.from(cause);
     if (!failure.is(FailureCode.NOT_FOUND)

@@ -25,7 +25,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// One origin of this node: where it stands, how it fares, and the only way to its files.
+/// A running origin that stores shards. All I/O goes through this class, which checks ownership and
+/// records the results for health tracking.
 public final class ShardOrigin implements MonitoredOrigin {
   private static final Logger LOG = LoggerFactory.getLogger(ShardOrigin.class);
 
@@ -40,9 +41,9 @@ public final class ShardOrigin implements MonitoredOrigin {
   public final VerifyBufferPool windows = new VerifyBufferPool();
   private DirectorySyncBatcher flushes;
 
-  /// How often names may have been lost. The operating system tells only once of what a flush of a
-  /// folder lost, and another place that stands here now may know nothing of them: so no name that
-  /// was made before counts as flushed, whatever a later flush says.
+  /// Incremented whenever directory entries may have been lost, by a failed directory fsync or a
+  /// backend change. The kernel reports an fsync error only once, so a later successful fsync
+  /// proves nothing about files created in an earlier epoch.
   private int losses;
 
   private Runnable whenMoved = () -> {};
@@ -61,8 +62,8 @@ public final class ShardOrigin implements MonitoredOrigin {
     flushes = new DirectorySyncBatcher(this, driver);
   }
 
-  /// Calls back when another place, or another life of it, stands behind this origin: what was open
-  /// there is no longer ours.
+  /// Sets the callback for a change of root, marker or incarnation, which invalidates all open
+  /// files.
   public void whenMoved(Runnable listener) {
     whenMoved = listener;
   }
@@ -83,7 +84,7 @@ public final class ShardOrigin implements MonitoredOrigin {
     return keys;
   }
 
-  /// The first check, in which a catalog that does not answer is a reason not to start.
+  /// Runs the first probe. Unlike later probes, it fails if the catalog is unavailable.
   public Future<OriginState> start() {
     long began = env.nanos();
     return enrolment
@@ -95,11 +96,11 @@ public final class ShardOrigin implements MonitoredOrigin {
         });
   }
 
-  /// What a place cannot do of what is promised, people should hear before it matters.
+  /// Warns at startup about guarantees that the backend cannot provide.
   private void tellShortcomings() {
     if (standing.isOurs()) {
       run(driver::shortcomings)
-          .onSuccess(lacks -> lacks.forEach(lack -> LOG.warn("origin={} lacks: {}", id(), lack)));
+          .onSuccess(lacks -> lacks.forEach(lack -> LOG.warn("Backend has a limitation origin={} limitation={}", id(), lack)));
     }
   }
 
@@ -124,15 +125,15 @@ public final class ShardOrigin implements MonitoredOrigin {
             }));
   }
 
-  /// Enrolment, checks and replacements are never under way together.
+  /// Tracks the running probe or replacement, so that they never overlap.
   private Future<OriginState> alone(Future<OriginState> work) {
     var running = work.onComplete(_ -> checking = null);
     checking = running.isComplete() ? null : running;
     return running;
   }
 
-  /// What did not answer does not become another's: it stands where it stood, but unwell. What is
-  /// not ours any more may be on its way to being ours again: the catalog is asked.
+  /// A failed probe affects health but not ownership. A mismatching marker takes effect at once;
+  /// the catalog row is then reloaded in case a replacement is in progress.
   private Future<Standing> confirm() {
     return enrolment
         .confirm(standing)
@@ -149,7 +150,7 @@ public final class ShardOrigin implements MonitoredOrigin {
         });
   }
 
-  /// Makes a blank origin ours under a new incarnation; does nothing to one that is ours.
+  /// Initializes a blank origin with a new incarnation. Has no effect on an owned origin.
   @Override
   public Future<OriginState> replace() {
     var running = checking;
@@ -182,7 +183,6 @@ public final class ShardOrigin implements MonitoredOrigin {
     vitals.probed(found.fault(), nanos);
   }
 
-  /// Takes note of where it stands, and of what a look showed.
   private void take(Standing found) {
     boolean moved =
         found.mark() != standing.mark()
@@ -190,7 +190,7 @@ public final class ShardOrigin implements MonitoredOrigin {
             || !Objects.equals(found.identity(), standing.identity());
     if (moved) {
       LOG.info(
-          "origin={} marker={} incarnation={} reason={}",
+          "Origin ownership changed origin={} marker={} incarnation={} reason={}",
           id(),
           found.mark().word(),
           found.incarnation(),
@@ -205,7 +205,7 @@ public final class ShardOrigin implements MonitoredOrigin {
     var look = found.look();
     var why = found.reason();
     if (found.isOurs() && why == null && look != null && !look.hasObjects()) {
-      // The marker verified just now: this is the right disk, and somebody took the folder away.
+      // The marker just verified, so this is the correct disk and the directory was deleted.
       flushes.makeRoot().onFailure(cause -> fail(IoOperationType.WRITE, cause));
     }
   }
@@ -222,17 +222,17 @@ public final class ShardOrigin implements MonitoredOrigin {
         && vitals.word().isUsable();
   }
 
-  /// Refuses whatever is not asked of this very life of this origin.
+  /// Fails with UNAVAILABLE unless the origin is owned and has this incarnation.
   public void requireOurs(String incarnation) {
     if (!standing.isOurs()) {
       throw unavailable("is " + standing.mark().word() + ": " + standing.reason());
     }
     if (!incarnation.equals(standing.incarnation())) {
-      throw unavailable("has another incarnation now");
+      throw unavailable("has a different incarnation than the requested " + incarnation);
     }
   }
 
-  /// What would wait for its deadline behind others that do is refused at once.
+  /// Fails fast instead of queuing behind hung operations.
   private void requireAnswering() {
     if (fitness.isHung()) {
       throw unavailable("hangs");
@@ -243,7 +243,7 @@ public final class ShardOrigin implements MonitoredOrigin {
     requireOurs(incarnation);
     requireAnswering();
     if (!member.readEnabled()) {
-      throw unavailable("is switched off for reading");
+      throw unavailable("is disabled for reading");
     }
   }
 
@@ -251,31 +251,31 @@ public final class ShardOrigin implements MonitoredOrigin {
     requireAppendable(incarnation);
     if (fitness.room().full()) {
       throw KintsugiException.of(
-          FailureCode.STORAGE_ERROR, "origin " + id() + " is full", "what", "origin");
+          FailureCode.STORAGE_ERROR, "Origin " + id() + " is full", "what", "origin");
     }
     if (!isWritable()) {
       throw unavailable("cannot be written: " + vitals.reason());
     }
   }
 
-  /// Also where there is no room for shards: what frees room needs a little itself.
+  /// Permits journal writes even on a full origin, because freeing space must be journaled.
   void requireAppendable(String incarnation) {
     requireOurs(incarnation);
     requireAnswering();
     boolean readOnly = fitness.isReadOnly();
     if (!member.writeEnabled() || readOnly) {
-      throw unavailable("cannot be written: it " + (readOnly ? "takes no writes" : "is off"));
+      throw unavailable(readOnly ? "is read-only" : "is disabled for writing");
     }
   }
 
-  /// Nothing is taken away where too much was found damaged.
+  /// Blocks deletions on an origin where too much damage was found.
   public void requireUnbraked() {
     if (fitness.braked() != null) {
-      throw unavailable("is braked: " + fitness.braked());
+      throw unavailable("is in safe mode: " + fitness.braked());
     }
   }
 
-  /// Holds the brake, or releases it where there is no reason for it.
+  /// Enters safe mode, or leaves it if the reason is null.
   public OriginState brake(@Nullable String why) {
     fitness.brake(why);
     vitals.tell();
@@ -284,16 +284,16 @@ public final class ShardOrigin implements MonitoredOrigin {
 
   public KintsugiException unavailable(String why) {
     return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "origin " + id() + " " + why, "what", "origin");
+        FailureCode.UNAVAILABLE, "Origin " + id() + " " + why, "what", "origin");
   }
 
-  /// Opens something under the root that was recognised, and no other.
+  /// Runs a blocking task after checking that the root is still the probed directory.
   public <T> Future<T> open(OriginIoExecutor.Work<T> work, Consumer<T> late) {
     var identity = standing.identity();
     return threads.open(
         () -> {
           if (!driver.identity().equals(identity)) {
-            throw new DriverException(new DriverError.Io("", "another folder stands in its place"));
+            throw new DriverException(new DriverError.Io("", "the root directory was replaced"));
           }
           return work.call();
         },
@@ -304,7 +304,6 @@ public final class ShardOrigin implements MonitoredOrigin {
     return threads.run(work);
   }
 
-  /// Closes what nobody needs any more.
   public void release(StorageDriver.Opened file) {
     threads.release(() -> {
       file.close();
@@ -316,7 +315,7 @@ public final class ShardOrigin implements MonitoredOrigin {
     return losses;
   }
 
-  /// A flush of a folder failed. Where it could not even begin, nothing is lost.
+  /// Starts a new sync epoch, unless the fsync never started.
   public void loseFlush(Throwable cause) {
     if (DriverErrorMapper.fault(cause) instanceof DriverError.Io
         || KintsugiException.from(cause).is(FailureCode.TIMEOUT)) {
@@ -324,24 +323,24 @@ public final class ShardOrigin implements MonitoredOrigin {
     }
   }
 
-  /// Done when the names in a leaf survive a loss of power.
+  /// Makes the directory entries of a partition durable.
   ///
-  /// @param lossesBefore how many there had been when the asker's name was made
+  /// @param creationEpoch the sync epoch before the caller created its file; the sync fails if it
+  ///     has changed
   public Future<Void> flushLeaf(String leaf, int lossesBefore) {
     return flushes
         .flush(leaf)
         .compose(_ ->
             losses == lossesBefore
                 ? Future.succeededFuture()
-                : Future.failedFuture(unavailable("may have lost names that were just made")));
+                : Future.failedFuture(unavailable("may have lost new files after a failed directory sync or a disk change")));
   }
 
-  /// One operation as the breaker of its kind lets it through.
   public <T> Future<T> guarded(IoOperationType operation, Supplier<Future<T>> work) {
     return vitals.guarded(operation, work);
   }
 
-  /// Takes note of a failed operation; answers what to tell the asker.
+  /// Records a failed operation and returns the failure for the caller.
   public KintsugiException fail(IoOperationType operation, Throwable cause) {
     var failure = DriverErrorMapper.of(id(), cause);
     var fault = DriverErrorMapper.fault(cause);
@@ -361,7 +360,7 @@ public final class ShardOrigin implements MonitoredOrigin {
     return failure;
   }
 
-  /// Takes note of a failure that is of one thing there alone; answers what to tell the asker.
+  /// Like [#recordFailure], for an error that affects only one file.
   public KintsugiException doubt(IoOperationType operation, Throwable cause) {
     var failure = DriverErrorMapper.of(id(), cause);
     vitals.doubt(operation, failure);
@@ -369,8 +368,8 @@ public final class ShardOrigin implements MonitoredOrigin {
     return failure;
   }
 
-  /// After a name was not found: whether that says anything, because the origin was ours afterwards
-  /// still.
+  /// Rereads the marker. A file that was not found counts as missing only if this returns true
+  /// afterwards.
   public Future<Boolean> isStillOurs() {
     var before = standing;
     return enrolment

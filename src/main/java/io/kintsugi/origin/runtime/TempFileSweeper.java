@@ -19,22 +19,22 @@ import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Takes away, now and then, what writings that never ended left on one origin.
+/// Removes the temporary files and uploads that interrupted writes left on an origin, once a day.
 public final class TempFileSweeper {
   private static final Logger LOG = LoggerFactory.getLogger(TempFileSweeper.class);
   private static final Duration FIRST = Duration.ofMinutes(5);
   private static final Duration EVERY = Duration.ofDays(1);
 
-  /// Longer than any writing lasts, and than clocks of servers go wrong.
+  /// Exceeds the longest write plus any plausible clock skew.
   private static final Duration GRACE = Duration.ofDays(2);
 
-  /// What there is no time for is come to another day.
+  /// Remaining work is left for the next sweep.
   private static final Duration LIMIT = Duration.ofMinutes(30);
 
-  /// Nothing in it takes so long, unless it hangs.
+  /// Reached only if the backend hangs.
   private static final Duration LONGEST = Duration.ofHours(1);
 
-  /// Nothing in them is ever published, and they may be large.
+  /// These can be large and never contain temporary files.
   private static final Set<String> APART =
       Set.of(
           StoragePaths.OBJECTS,
@@ -84,8 +84,8 @@ public final class TempFileSweeper {
         () -> true);
   }
 
-  /// All folders of people's are gone through only where the store ever wrote. Uploads to a bucket
-  /// under names of people's may be their own.
+  /// Sweeps only origins that Kintsugi has written to. Incomplete S3 uploads under user names are
+  /// kept, since they may belong to other clients.
   public static TempFileSweeper ofFiles(
       RuntimeEnvironment env, FileOrigin place, OriginIoExecutor threads) {
     return new TempFileSweeper(
@@ -115,7 +115,7 @@ public final class TempFileSweeper {
         .onSuccess(swept -> {
           if (swept.count() > 0 || swept.unread() > 0 || !swept.whole()) {
             LOG.info(
-                "origin={} leftovers={} swept, unread={} whole={}",
+                "Temporary files swept origin={} removed={} unreadable={} complete={}",
                 originId,
                 swept.count(),
                 swept.unread(),
@@ -124,13 +124,12 @@ public final class TempFileSweeper {
         })
         .onFailure(cause ->
             LOG.info(
-                "origin={} leftovers not swept: {}",
+                "Failed to sweep temporary files origin={} error={}",
                 originId,
                 KintsugiException.from(cause).text()));
   }
 
-  /// @param surely something may have been left there; else it is looked for the store's own
-  ///   folders
+  /// @param knownWritten if false, sweeps only if a reserved directory shows earlier writes
   private Swept swept(boolean surely, SplittableRandom random) throws DriverException {
     if (!surely && driver.list("").stream().noneMatch(UserFilePaths::isOwn)) {
       return new Swept(0, 0, true);

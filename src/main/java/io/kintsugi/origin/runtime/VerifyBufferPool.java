@@ -3,18 +3,17 @@ package io.kintsugi.origin.runtime;
 import io.kintsugi.format.StripeLayout;
 import java.util.ArrayDeque;
 
-/// Arrays through which an origin's shards are looked at, used again and again: such large ones
-/// made anew for each read would keep the collector busy with nothing else. An origin keeps at most
-/// as many as looks were under way at once, and never more than [#KEPT_MAX].
+/// Reuses the large read buffers of shard verification to reduce JVM garbage collection. Holds at
+/// most [#MAX_POOLED] buffers per origin.
 public final class VerifyBufferPool {
-  /// Of one window: some whole blocks, and the header before the first of them.
+  /// The header area plus a number of complete blocks.
   public static final int BYTES = StripeLayout.FILE_HEADER_BYTES + (1 << 20);
 
   private static final int KEPT_MAX = 8;
 
   private final ArrayDeque<byte[]> kept = new ArrayDeque<>();
 
-  /// An array of at least so many bytes; what it holds is left from others.
+  /// Returns an array of at least this length with arbitrary contents.
   public byte[] take(int length) {
     if (length > BYTES) {
       return new byte[length];
@@ -23,7 +22,7 @@ public final class VerifyBufferPool {
     return window == null ? new byte[BYTES] : window;
   }
 
-  /// Only once nobody reads into it any more.
+  /// Must not be called while a read into the buffer may still be running.
   public void giveBack(byte[] window) {
     if (window.length == BYTES && kept.size() < KEPT_MAX) {
       kept.addLast(window);

@@ -1,4 +1,5 @@
-/// Describe this package.
+/// Running origins and their I/O infrastructure: dedicated threads, admission control and error
+/// mapping.
 @NullMarked
 package io.kintsugi.origin.runtime;
 

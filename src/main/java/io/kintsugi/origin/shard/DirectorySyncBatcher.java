@@ -11,8 +11,9 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// Flushes of leaf folders, shared: whoever asks while one runs shares the next, because the
-/// running one may have begun before their name was made.
+/// Lets concurrent writers share the fsync of a partition directory. Callers that arrive during an
+/// fsync share the next one, because the running one may have started before their file was
+/// created.
 public final class DirectorySyncBatcher {
   private record Flight(@Nullable Promise<Void> next) {}
 
@@ -20,8 +21,8 @@ public final class DirectorySyncBatcher {
   private final StorageDriver driver;
   private final Map<String, Flight> flights = new HashMap<>();
 
-  /// Leaves whose own name is known to survive. Another process may have made a leaf and died
-  /// before it flushed the folder above, so the first use in this life flushes that too.
+  /// Partitions whose own directory entry is durable. A crashed process may have created one
+  /// without syncing its parent, so the first use also syncs the parent.
   private final Set<String> settled = new HashSet<>();
 
   public DirectorySyncBatcher(ShardOrigin origin, StorageDriver driver) {
@@ -29,7 +30,7 @@ public final class DirectorySyncBatcher {
     this.driver = driver;
   }
 
-  /// Makes the one folder that all leaves lie in. Those that were there are gone with the last one.
+  /// Recreates the parent of all partitions after it was deleted.
   public Future<Void> makeRoot() {
     settled.clear();
     return origin
@@ -43,8 +44,8 @@ public final class DirectorySyncBatcher {
         .mapEmpty();
   }
 
-  /// Done when every name made in this leaf until now survives a loss of power. Fails if another
-  /// disk has taken the place of the one they were made on.
+  /// Completes when all files created in the partition so far have durable names. Fails if the disk
+  /// was replaced.
   public Future<Void> flush(String leaf) {
     var flight = flights.get(leaf);
     if (flight == null) {

@@ -21,13 +21,13 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// A shard that is open for reading: in a file of its own, or in a pack as if it were one.
+/// An open shard, with the same offsets whether it is a standalone file or a pack record.
 ///
-/// @param ahead bytes that were read by the thread that opened it; empty if none were asked for
-/// @param release to be called once, on the verticle's context, when nobody reads any more
+/// @param prefetch data read by the task that opened the shard; may be empty
+/// @param release must be called once on the host's context, after the last read has ended
 public record ShardHandle(
     StorageDriver.Reading file, long sizeBytes, List<Buffer> ahead, Runnable release) {
-  /// What is read into one array, and handed on by itself.
+  /// The size of the buffers that reads return.
   static final int PIECE_BYTES = BlockBufferPool.BLOCK_BYTES;
 
   private record Found(
@@ -37,15 +37,15 @@ public record ShardHandle(
     }
   }
 
-  /// Refuses what cannot be the place of a shard.
+  /// Fails with INVALID_REQUEST if the pack name or range is malformed.
   public static void requirePlace(PackLocation packed) {
     if (PackName.parse(packed.pack()).isEmpty()
         || !PackRecord.isPlace(packed.offset(), packed.sizeBytes())) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "not a place in a pack: " + packed);
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Invalid pack location: " + packed);
     }
   }
 
-  /// Reads ahead so many bytes from an offset; none if 0.
+  /// A range to read while opening, which saves a thread handoff.
   record Ahead(long offset, int lengthBytes) {
     static final Ahead NOTHING = new Ahead(0, 0);
   }
@@ -58,8 +58,8 @@ public record ShardHandle(
         .map(found -> found.opened(() -> origin.release(found.file())));
   }
 
-  /// Opens what the disk has now, to be read once. Where that is quick, the first bytes are read on
-  /// the way.
+  /// Opens a standalone file, bypassing the page cache. Prefetches only if the backend favors large
+  /// reads.
   static Future<ShardHandle> toReadOnce(ShardOrigin origin, String name, Ahead ahead) {
     return origin
         .open(
@@ -71,9 +71,9 @@ public record ShardHandle(
         .map(found -> found.opened(() -> origin.release(found.file())));
   }
 
-  /// Opens what the disk has now, whatever is open or remembered already.
+  /// Opens a shard, bypassing the page cache and the handle cache.
   ///
-  /// @param packed null: a file of its own
+  /// @param packLocation null for a standalone file
   public static Future<ShardHandle> toLookAt(
       ShardOrigin origin, String name, @Nullable PackLocation packed) {
     var driver = origin.driver();
@@ -87,7 +87,7 @@ public record ShardHandle(
         .map(found -> found.opened(() -> origin.release(found.file())));
   }
 
-  /// Uses a pack that is open, if it is, and reads the first bytes that are wanted on the way.
+  /// Opens a packed shard through the handle cache.
   static Future<ShardHandle> lent(
       ShardOrigin origin, PackHandleCache handles, PackLocation packed, Ahead ahead) {
     var handle = handles.lend(packed.pack());
@@ -98,7 +98,7 @@ public record ShardHandle(
           .recover(cause -> {
             handles.forget(handle);
             handles.giveBack(handle);
-            // It was opened by a connection that is no more, which says nothing of the next.
+            // The cached handle belongs to a closed connection, so reopen the pack.
             return DriverErrorMapper.fault(cause) instanceof DriverError.Disconnected
                 ? opened(origin, handles, packed, ahead)
                 : Future.failedFuture(cause);
@@ -120,7 +120,7 @@ public record ShardHandle(
         });
   }
 
-  /// Reads what is there of a range, in pieces; blocks.
+  /// Reads a range, which is cut short at the end of the file. Blocks.
   List<Buffer> read(long offset, int lengthBytes) throws DriverException {
     return read(file, offset, lengthBytes);
   }
@@ -148,7 +148,7 @@ public record ShardHandle(
     return pieces;
   }
 
-  /// Where the file has ended there is one piece, an empty one.
+  /// Returns one empty buffer at the end of the file.
   private static List<Buffer> pieces(StorageDriver.Lent lent) {
     int length = lent.bytes().remaining();
     var pieces = new ArrayList<Buffer>();

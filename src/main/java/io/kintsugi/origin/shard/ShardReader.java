@@ -15,13 +15,12 @@ import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.List;
 
-/// One range of a shard on its way from an origin. It reads when the receiver has room, and holds
-/// no thread while it has none.
+/// Streams a range of a shard with backpressure. Holds no thread while the receiver's queue is
+/// full.
 public final class ShardReader {
   private static final int PIECE_BYTES = ShardHandle.PIECE_BYTES;
 
-  /// What is read at once past the cache, where nobody reads ahead: at least so much, and half of
-  /// what the receiver takes where large pieces come as soon as small ones.
+  /// Uncached reads get no kernel read-ahead, so they are larger: up to half the receiver's window.
   private static final int UNCACHED_BYTES = 2 * PIECE_BYTES;
 
   private static final int AHEAD_BYTES = 64 * 1024;
@@ -57,7 +56,7 @@ public final class ShardReader {
     return shard.file().favoursLargePieces() ? Math.max(UNCACHED_BYTES, half) : UNCACHED_BYTES;
   }
 
-  /// Opens the shard; the bytes follow by themselves.
+  /// Opens the shard and starts the stream.
   public static Future<ShardOpened> start(
       ShardOrigin origin, PackHandleCache handles, ReadShard request) {
     if (StoragePaths.parse(request.name()).isEmpty()
@@ -65,7 +64,7 @@ public final class ShardReader {
         || request.lengthBytes() < 0) {
       return Future.failedFuture(
           KintsugiException.of(
-              FailureCode.INVALID_REQUEST, "not a range of a shard: " + request.name()));
+              FailureCode.INVALID_REQUEST, "Invalid shard name or range: " + request.name()));
     }
     var packed = request.packed();
     if (packed != null) {
@@ -98,7 +97,7 @@ public final class ShardReader {
         origin, request.name(), new Ahead(request.offset(), (int) length));
   }
 
-  /// A short range is read by the thread that opens the shard; a long one waits for room.
+  /// A short range is read by the task that opens the shard.
   private static Ahead ahead(ReadShard request) {
     return request.lengthBytes() <= AHEAD_BYTES
         ? new Ahead(request.offset(), (int) request.lengthBytes())
@@ -122,10 +121,10 @@ public final class ShardReader {
                 ours
                     ? KintsugiException.of(
                         FailureCode.NOT_FOUND,
-                        "origin " + origin.id() + " has no " + name,
+                        "Origin " + origin.id() + " has no file " + name,
                         "what",
                         "shard")
-                    : origin.unavailable("cannot tell whether it has " + name)));
+                    : origin.unavailable("cannot confirm that " + name + " is missing: the marker did not verify")));
   }
 
   private void run() {
@@ -173,7 +172,7 @@ public final class ShardReader {
 
   private void send(List<Buffer> bytes) {
     if (first) {
-      // Later pieces wait for the receiver, which says nothing about the origin.
+      // Only the first read measures the origin; later ones also wait for the receiver.
       first = false;
       origin.took(IoOperationType.READ, origin.env().nanos() - beginNanos);
     }
@@ -184,7 +183,7 @@ public final class ShardReader {
       offset += piece.length();
       boolean whole = piece.length() == PIECE_BYTES || offset == endOffset;
       if (!whole) {
-        sink.abort(origin.unavailable("has a shorter file than when it was opened"));
+        sink.abort(origin.unavailable("returned a short read: the file was truncated after it was opened"));
         return;
       }
       sink.write(piece).onFailure(_ -> end());
@@ -192,8 +191,8 @@ public final class ShardReader {
     pump();
   }
 
-  /// A file is not closed under a thread that reads it: it would have to fail for that, through no
-  /// fault of its origin.
+  /// A read in progress closes the file when it completes. Closing earlier would cause an error
+  /// that counts against the origin.
   private void end() {
     if (!ended) {
       ended = true;

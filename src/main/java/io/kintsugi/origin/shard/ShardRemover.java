@@ -30,11 +30,11 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Takes away what the catalog has judged, one name after the other, so that a thread is never kept
-/// for long. Every step can be done again: a name that is where it should be is done.
+/// Deletes, quarantines and restores shard files and packs for garbage collection. Every operation
+/// is idempotent, and each file is a separate I/O task.
 ///
-/// First the names, then the folders are flushed, then the marker is looked at once more; only then
-/// is anything told. What was not found under a marker that verifies is not there.
+/// A batch processes its files, syncs their directories and rereads the marker before it responds.
+/// A file reported as not found is therefore really absent, and not on an unmounted disk.
 public final class ShardRemover {
   public static final String QUARANTINE = "quarantine";
 
@@ -46,13 +46,12 @@ public final class ShardRemover {
   private final Predicate<String> isOpen;
   private final Consumer<String> closing;
 
-  /// One kind of treatment; blocks.
+  /// A blocking operation on one file.
   private interface Treatment {
     NameTreated of(StorageDriver driver, String name) throws DriverException;
   }
 
-  /// @param isOpen whether a pack is being written
-  /// @param closing told of names that go away
+  /// @param closeHandle closes any cached handle of a quarantined file
   public ShardRemover(ShardOrigin origin, Predicate<String> isOpen, Consumer<String> closing) {
     this.origin = origin;
     this.isOpen = isOpen;
@@ -97,7 +96,7 @@ public final class ShardRemover {
             directories(request),
             (driver, name) -> {
               if (open.contains(name)) {
-                return new NameTreated(name, false, false, 0, "it is being written");
+                return new NameTreated(name, false, false, 0, "the pack is being written");
               }
               var spare = spare(driver, name, inQuarantine(name), name);
               return spare == null ? away(driver, name) : spare;
@@ -116,9 +115,9 @@ public final class ShardRemover {
         });
   }
 
-  /// If a file lies in both places, which none of ours ever brings about, then the one that is
-  /// where it is to be stays, and the other goes if it is no longer than that: they were written by
-  /// one attempt, so it has nothing more. Null if it does not lie in both.
+  /// Handles a file that exists at both source and destination, which only external changes cause.
+  /// Both come from one write, so the source is removed unless it is longer. Returns null if there
+  /// is no duplicate.
   private static @Nullable NameTreated spare(
       StorageDriver driver, String name, String kept, String other) throws DriverException {
     long keptBytes = sizeOf(driver, kept);
@@ -129,13 +128,13 @@ public final class ShardRemover {
     if (otherBytes <= keptBytes) {
       driver.remove(other);
     } else {
-      LOG.warn("{} lies in quarantine too, with another length", name);
+      LOG.warn("File also exists in quarantine with a different size path={}", name);
     }
     return new NameTreated(name, true, true, keptBytes, null);
   }
 
-  /// The new names must last before the old ones are gone for good: the quarantine is flushed on
-  /// both ways, and on the way back after the folder that the file returns to.
+  /// Returns the directories on both sides of the moves. Quarantine sorts last, so a restored name
+  /// is durable before its quarantine entry is gone.
   private static Set<String> directories(TreatNames request) {
     var directories = new TreeSet<String>();
     request.names().forEach(name -> directories.add(directory(name)));
@@ -174,7 +173,7 @@ public final class ShardRemover {
     return new NameTreated(name, true, moved >= 0, Math.max(0, moved), null);
   }
 
-  /// -1 if there is no such file.
+  /// Returns -1 if the file does not exist.
   private static long sizeOf(StorageDriver driver, String path) throws DriverException {
     try {
       return driver.sizeOf(path);
@@ -201,7 +200,7 @@ public final class ShardRemover {
   }
 
   private static KintsugiException notToBeCleared(String name) {
-    return KintsugiException.of(FailureCode.INVALID_REQUEST, "not to be cleared away: " + name);
+    return KintsugiException.of(FailureCode.INVALID_REQUEST, "Not a removable shard or pack: " + name);
   }
 
   private static String directory(String name) {
@@ -216,7 +215,7 @@ public final class ShardRemover {
       TreatNames request, Set<String> directories, Treatment treatment) {
     if (request.names().size() > NAMES_MAX) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "at most " + NAMES_MAX + " names at once");
+          FailureCode.INVALID_REQUEST, "A request may contain at most " + NAMES_MAX + " paths");
     }
     origin.requireOurs(request.incarnation());
     origin.requireUnbraked();
@@ -243,27 +242,26 @@ public final class ShardRemover {
             })
         .map(ours -> {
           if (!ours) {
-            throw origin.unavailable("cannot tell what became of its names");
+            throw origin.unavailable("cannot confirm the results: the marker did not verify");
           }
           origin.requireOurs(request.incarnation());
           return new NamesTreated(treated.stream().map(name -> lasting(name, unsafe)).toList());
         });
   }
 
-  /// A name that could not be treated keeps nobody else from it.
   private Future<NameTreated> treat(String name, Treatment treatment) {
     return origin
         .open(() -> treatment.of(origin.driver(), name), _ -> {})
         .recover(cause -> {
           var failure = origin.fail(IoOperationType.WRITE, cause);
-          // A fault tells of one name; anything else (it hangs, it is stopped) of the whole origin.
+          // A driver error fails only this path. A timeout or shutdown fails the batch.
           return DriverErrorMapper.fault(cause) == null
               ? Future.failedFuture(failure)
               : Future.succeededFuture(new NameTreated(name, false, false, 0, failure.text()));
         });
   }
 
-  /// Whatever lay in a folder that is not there is not there.
+  /// A missing directory needs no sync.
   private Future<Void> flush(String directory, Set<String> unsafe) {
     return origin
         .open(
@@ -282,7 +280,7 @@ public final class ShardRemover {
             },
             _ -> {})
         .recover(cause -> {
-          LOG.warn("origin={} folder={} not flushed", origin.id(), directory);
+          LOG.warn("Failed to sync directory origin={} directory={}", origin.id(), directory);
           origin.loseFlush(cause);
           origin.fail(IoOperationType.WRITE, cause);
           unsafe.add(directory);
@@ -295,7 +293,7 @@ public final class ShardRemover {
     boolean lasts = !unsafe.contains(QUARANTINE) && !unsafe.contains(directory(name.name()));
     return lasts || !name.done()
         ? name
-        : new NameTreated(name.name(), false, name.found(), 0, "its folder could not be flushed");
+        : new NameTreated(name.name(), false, name.found(), 0, "the directory could not be synced");
   }
 
   public Future<Quarantine> list(ListQuarantine request) {
@@ -320,7 +318,7 @@ public final class ShardRemover {
         });
   }
 
-  /// What bears no name of ours is nobody's business.
+  /// Ignores files that are neither shards nor packs.
   private static List<String> names(StorageDriver driver) throws DriverException {
     try {
       return driver.list(QUARANTINE).stream()

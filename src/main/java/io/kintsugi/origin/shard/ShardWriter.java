@@ -23,13 +23,12 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 
-/// One shard on its way to an origin. What has come is written in one go, while the stream is
-/// paused: so no more than two windows of it are in memory. In between no thread is held.
+/// Writes one shard from a stream to a new file. The stream is paused during each write, so at most
+/// two stream windows are in memory.
 ///
-/// If the process dies, or the stream does, an unfinished name stays behind that no row points to.
+/// A crash or a failed stream leaves only an orphan file.
 public final class ShardWriter {
-  /// What is written goes to the disk from here on, while the rest still comes: it works all the
-  /// time then, and no flush has so much to do that those of others wait long behind it.
+  /// Writeback starts after this many bytes, which keeps the disk busy and the final flush short.
   private static final long AHEAD_BYTES = 2L << 20;
 
   private final ShardOrigin origin;
@@ -62,13 +61,13 @@ public final class ShardWriter {
     this.source = source;
   }
 
-  /// Writes what is offered; done when it is flushed, with its name.
+  /// Completes when the file and its name are durable.
   public static Future<ShardWritten> start(ShardOrigin origin, WriteShard request) {
     var name = StoragePaths.parse(request.name());
     if (name.isEmpty() || request.sizeBytes() < 0) {
       return Future.failedFuture(
           KintsugiException.of(
-              FailureCode.INVALID_REQUEST, "not a shard's name: " + request.name()));
+              FailureCode.INVALID_REQUEST, "Invalid shard name or size: " + request.name()));
     }
     origin.requireWritable(request.incarnation());
     int losses = origin.losses();
@@ -78,7 +77,7 @@ public final class ShardWriter {
                 .run());
   }
 
-  /// While no byte has been taken yet it can be tried again; here, and nowhere else.
+  /// Only creation is retried, because no stream data has been consumed yet.
   private static Future<StorageDriver.Writing> create(ShardOrigin origin, WriteShard request) {
     var failures = new ArrayDeque<KintsugiException>();
     return RetryPolicy.run(
@@ -99,7 +98,8 @@ public final class ShardWriter {
         .recover(cause -> Future.failedFuture(known(KintsugiException.from(cause), failures)));
   }
 
-  /// A name that a try without an answer has made is in the way of the next; it belongs to nobody.
+  /// A CONFLICT on a retry comes from the file of an earlier attempt, so the first failure is
+  /// reported instead.
   private static KintsugiException known(
       KintsugiException last, ArrayDeque<KintsugiException> failures) {
     return last.is(FailureCode.CONFLICT) && failures.size() > 1 ? failures.getFirst() : last;
@@ -109,14 +109,14 @@ public final class ShardWriter {
     return origin.env().streams().accept(request.body(), StreamTransport.SHARD_WINDOW_BYTES);
   }
 
-  /// That the folder for a new file is not there says that the disk is not.
+  /// A missing parent directory suggests an unmounted disk.
   private static KintsugiException refused(ShardOrigin origin, Throwable cause) {
     var failure = origin.fail(IoOperationType.WRITE, cause);
     if (failure.is(FailureCode.NOT_FOUND)) {
       origin.check();
       return KintsugiException.of(
           FailureCode.UNAVAILABLE,
-          "origin " + origin.id() + " has no place for shards",
+          "Origin " + origin.id() + " has no shard directory; check that it is mounted",
           "what",
           "origin");
     }
@@ -203,7 +203,7 @@ public final class ShardWriter {
       return;
     }
     long begin = origin.env().nanos();
-    // An error is told to one of two flushes only, so none may be lost.
+    // Only one of two concurrent flushes sees an error, so wait for the writeback's result.
     ahead
         .compose(_ ->
             origin.run(() -> {
@@ -223,7 +223,7 @@ public final class ShardWriter {
       return;
     }
     try {
-      // What was written to a disk that is no longer ours must not be acknowledged.
+      // Never acknowledge a write to a disk that has been replaced.
       origin.requireOurs(request.incarnation());
     } catch (KintsugiException lost) {
       giveUp(lost);
@@ -239,10 +239,9 @@ public final class ShardWriter {
   private KintsugiException wrongSize() {
     return KintsugiException.of(
         FailureCode.INVALID_REQUEST,
-        "the stream has " + receivedBytes + " bytes, not " + request.sizeBytes());
+        "Shard stream has " + receivedBytes + " bytes, but " + request.sizeBytes() + " were declared");
   }
 
-  /// The origin could not.
   private void fail(Throwable cause) {
     if (!ended) {
       giveUp(origin.fail(IoOperationType.WRITE, cause));

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Reads, writes, quarantines and removes shard files.
 @NullMarked
 package io.kintsugi.origin.shard;
 

@@ -18,12 +18,10 @@ import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import org.jspecify.annotations.Nullable;
 
-/// The recipe of a file on another origin, asked for and taken.
+/// Requests the chunk index of a file from another origin and decodes the response stream.
 final class ChunkIndexFetcher {
-  /// No recipe is longer.
   private static final int BYTES_MAX = 64 << 20;
 
-  /// @param told what it took there
   record Told(ChunkIndexRecord record, FileCut told) {}
 
   private final String from;
@@ -54,11 +52,11 @@ final class ChunkIndexFetcher {
     return asking;
   }
 
-  /// What went wrong there, said so that nobody takes it for the doing of the origin here.
+  /// Maps TIMEOUT to UNAVAILABLE, so that a slow source does not count against the target's health.
   static KintsugiException away(String from, Throwable cause) {
     var failure = KintsugiException.from(cause);
     return failure.is(FailureCode.TIMEOUT)
-        ? KintsugiException.of(FailureCode.UNAVAILABLE, "origin " + from + ": " + failure.text())
+        ? KintsugiException.of(FailureCode.UNAVAILABLE, "Source origin " + from + " failed: " + failure.text())
         : failure;
   }
 
@@ -76,7 +74,7 @@ final class ChunkIndexFetcher {
     source.handler(piece -> {
       bytes.appendBuffer(piece);
       if (bytes.length() > BYTES_MAX) {
-        fail(unreadable("it is too long"));
+        fail(unreadable("it exceeds 64 MiB"));
       }
     });
   }
@@ -92,7 +90,7 @@ final class ChunkIndexFetcher {
       line++;
     }
     if (line == bytes.length()) {
-      promise.tryFail(unreadable("it has no head"));
+      promise.tryFail(unreadable("the header line is missing"));
       return;
     }
     var head = JsonCodec.decode(bytes.getString(0, line, UTF_8.name()), FileCut.class);
@@ -103,6 +101,6 @@ final class ChunkIndexFetcher {
   }
 
   private static KintsugiException unreadable(String why) {
-    return KintsugiException.of(FailureCode.INTERNAL_ERROR, "a recipe cannot be read: " + why);
+    return KintsugiException.of(FailureCode.INTERNAL_ERROR, "Cannot decode the chunk index: " + why);
   }
 }

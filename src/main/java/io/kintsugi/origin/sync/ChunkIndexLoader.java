@@ -22,24 +22,24 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
-/// The recipe of one file of an origin: the one that is kept, or one made by reading the file.
+/// Returns the chunk index of a file from the origin's cache, or builds and caches it by reading
+/// the file.
 public final class ChunkIndexLoader {
   private static final int READ_BYTES = 1 << 20;
 
-  /// What is wanted.
+  /// The index to load.
   ///
-  /// @param sizes of its chunks; null: those of the kept recipe, or what is best
-  /// @param reread what is kept is not believed
-  /// @param bytesPerSecond 0: no bound
+  /// @param sizes the preferred chunk sizes, or null for any that suit the file
+  /// @param bytesPerSecond the read rate limit, or 0 for none
   record Wish(String path, @Nullable ChunkSizes sizes, boolean reread, long bytesPerSecond) {}
 
-  /// A recipe, and what it took.
+  /// An index and the I/O needed to obtain it.
   ///
-  /// @param readBytes of the file; 0 if the recipe was kept
-  /// @param recipeBytes read and written of recipes
+  /// @param readBytes file data read; 0 if the index was cached
+  /// @param indexBytes index data read and written
   record Cut(ChunkIndexRecord record, long readBytes, long recipeBytes) {}
 
-  /// Told how far the reading is, and asked whether anybody wants it still.
+  /// Receives the number of processed bytes and signals cancellation.
   record Ear(LongConsumer progress, BooleanSupplier gone) {}
 
   private final FileOrigin place;
@@ -54,7 +54,7 @@ public final class ChunkIndexLoader {
     pace = new ByteRateLimiter(request.bytesPerSecond(), place.env().nanos());
   }
 
-  /// Fails with NOT_FOUND only if the origin was ours when it had no such file.
+  /// Fails with NOT_FOUND only if the file is missing from the registered root.
   static Future<Cut> of(FileOrigin place, Wish request, Ear ear) {
     return new ChunkIndexLoader(place, request, ear).cut();
   }
@@ -89,7 +89,7 @@ public final class ChunkIndexLoader {
             : ChunkIndexStore.find(place.driver(), request.path(), stamp));
   }
 
-  /// Fails with [io.kintsugi.driver.DriverError.NotFound] where no plain file is.
+  /// Fails with [io.kintsugi.driver.DriverError.NotFound] unless the path is a user file.
   public static FileFingerprint stampOf(FileOrigin place, String path) throws DriverException {
     return UserFilePaths.stamp(FileStat.of(place, path));
   }
@@ -106,8 +106,8 @@ public final class ChunkIndexLoader {
         .recover(cause -> place.failed(IoOperationType.READ, cause));
   }
 
-  /// Where a writing within the same moment could not be told from this stamp, that moment is let
-  /// pass before a byte is read: what is written later leaves another.
+  /// If the fingerprint has no tag, waits one tick of the backend's clock, so that any later write
+  /// changes the modification time.
   public static Future<Void> settled(FileOrigin place, FileFingerprint stamp) {
     var grain = stamp.tag() == null ? place.driver().timeGrain() : Duration.ZERO;
     Promise<Void> passed = Promise.promise();
@@ -135,7 +135,7 @@ public final class ChunkIndexLoader {
       long at,
       Promise<Void> done) {
     if (ear.gone().getAsBoolean()) {
-      done.fail(KintsugiException.of(FailureCode.CANCELLED, "nobody wants it any more"));
+      done.fail(KintsugiException.of(FailureCode.CANCELLED, "Indexing of " + request.path() + " was cancelled"));
       return;
     }
     ear.progress().accept(at);
@@ -183,6 +183,6 @@ public final class ChunkIndexLoader {
   }
 
   private KintsugiException changed() {
-    return place.unavailable("has a file that changes while it is read: " + request.path());
+    return place.unavailable("cannot index " + request.path() + ": the file changed while it was read");
   }
 }

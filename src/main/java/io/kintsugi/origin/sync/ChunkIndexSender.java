@@ -18,7 +18,8 @@ import io.vertx.core.buffer.Buffer;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/// The recipe of a file on its way to who asked for it.
+/// Loads the chunk index of a file and streams it to the caller, sending keepalives while it is
+/// built.
 final class ChunkIndexSender {
   private static final Duration SIGN_OF_LIFE = Duration.ofSeconds(5);
   private static final int PIECE_BYTES = 64 << 10;
@@ -45,7 +46,7 @@ final class ChunkIndexSender {
     return Future.succeededFuture(new EmptyResponse());
   }
 
-  /// Null for lengths that no chunks have.
+  /// Returns null for an unsupported chunk size.
   private static @Nullable ChunkSizes sizes(int normalBytes) {
     try {
       return ChunkSizes.around(normalBytes);

@@ -17,16 +17,15 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The recipes of files, kept on the origin where the files lie, under the SHA-256 of the path.
-/// Each is believed only while its file bears the stamp that stands in it, and may be lost at any
-/// time. Its methods block.
+/// Caches chunk indexes on the origin of their files, named by the SHA-256 of the path. An entry is
+/// valid only while its fingerprint matches the file, and is safe to lose. All I/O blocks.
 public final class ChunkIndexStore {
   static final String DIRECTORY = UserFilePaths.OWN + "-recipes";
   private static final Logger LOG = LoggerFactory.getLogger(ChunkIndexStore.class);
 
-  /// What was found.
+  /// The result of a cache lookup.
   ///
-  /// @param recipe null if none is kept that can be believed
+  /// @param record null if there is no valid entry
   record Found(@Nullable ChunkIndexRecord recipe, long readBytes) {
     static final Found NOTHING = new Found(null, 0);
   }
@@ -37,13 +36,12 @@ public final class ChunkIndexStore {
     return DIRECTORY + "/" + digest(path);
   }
 
-  /// The SHA-256 of a text, hex.
   public static String digest(String text) {
     try {
       var digest = MessageDigest.getInstance("SHA-256").digest(text.getBytes(UTF_8));
       return HexFormat.of().formatHex(digest);
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("every JDK has SHA-256", e);
+      throw new IllegalStateException("SHA-256 is not available", e);
     }
   }
 
@@ -67,15 +65,14 @@ public final class ChunkIndexStore {
           new Found(
               kept.path().equals(path) && kept.stamp().equals(stamp) ? kept : null, bytes.length);
       case Decoded.Unreadable(var why) -> {
-        LOG.warn("the recipe of path={} cannot be read: {}", path, why);
+        LOG.warn("Ignoring unreadable chunk index path={} error={}", path, why);
         yield new Found(null, bytes.length);
       }
     };
   }
 
-  /// Keeps a recipe, if it can: without one a file is read once more, and nothing worse.
-  ///
-  /// @return how many bytes were written
+  /// Stores an index and returns the bytes written. A failure is only logged, since the index can
+  /// be rebuilt.
   static long keep(StorageDriver driver, ChunkIndexRecord recipe) {
     var bytes = recipe.encode();
     try (var file = driver.createReplacing(name(recipe.path()), bytes.length)) {
@@ -83,7 +80,7 @@ public final class ChunkIndexStore {
       file.publish();
       return bytes.length;
     } catch (DriverException e) {
-      LOG.info("the recipe of path={} is not kept: {}", recipe.path(), e.fault().text());
+      LOG.info("Failed to cache chunk index path={} error={}", recipe.path(), e.fault().text());
       return 0;
     }
   }

@@ -24,25 +24,25 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
-/// The pieces of a new copy on their way into a file that nobody sees yet: old ones are copied
-/// where they lie, fresh ones come from the origin of the copy that is right, and are held to its
-/// recipe as they come.
+/// Assembles a new version of a file from a delta plan. Unchanged ranges are copied server-side
+/// from the old version. The others are fetched from the source origin and verified against its
+/// chunk index.
 final class DeltaApplier {
-  /// Of one piece of work, so that each is done in time.
+  /// Small enough to copy within the operation timeout.
   private static final long COPY_BYTES = 64L << 20;
 
-  /// However long a file is, it is copied in no more turns, but for the seams between pieces.
+  /// Very large files use larger steps, which bounds the number of S3 parts.
   private static final long TURNS_MAX = 1_500;
 
-  /// What is written goes to the disk from here on, so that no flush has much to do.
+  /// Writeback starts after this many bytes, which keeps the final flush short.
   private static final long AHEAD_BYTES = 64L << 20;
 
-  /// The copy that is right.
+  /// The file to copy from.
   ///
-  /// @param bytesPerSecond at which its bytes may come; 0: no bound
+  /// @param bytesPerSecond the transfer rate limit, or 0 for none
   record Source(String originId, ChunkIndexRecord record, long bytesPerSecond) {}
 
-  /// Told how many bytes are there, and asked whether anybody wants them still.
+  /// Receives the number of processed bytes and signals cancellation.
   record Ear(LongConsumer progress, BooleanSupplier gone) {}
 
   private final FileOrigin place;
@@ -77,13 +77,13 @@ final class DeltaApplier {
     return copiedBytes;
   }
 
-  /// Done when all is written, and nothing flushed.
+  /// Writes all pieces. The caller must flush the file.
   Future<Void> write() {
     piece(0);
     return promise.future();
   }
 
-  /// Nobody wants it any more. Work that is under way for the file is let end first.
+  /// Cancels the current fetch. A running write finishes first.
   void cancel(KintsugiException reason) {
     var waiting = bringing;
     if (stream != null && waiting != null && !writing) {
@@ -216,7 +216,7 @@ final class DeltaApplier {
         .onFailure(cause -> fail(taking, brought, cause));
   }
 
-  /// In pieces as long as a window the bytes come no faster than they may.
+  /// Resumes the stream after the rate limiter's delay.
   private void resume(ByteStreamSource taking, int tookBytes) {
     long delayMillis = pace.delayMillis(tookBytes, place.env().nanos());
     if (delayMillis <= 0) {
@@ -231,7 +231,7 @@ final class DeltaApplier {
   }
 
   private static KintsugiException unwanted() {
-    return KintsugiException.of(FailureCode.CANCELLED, "nobody wants it any more");
+    return KintsugiException.of(FailureCode.CANCELLED, "File sync was cancelled");
   }
 
   private boolean write(Buffer bytes, ChunkVerifier check) throws DriverException {
@@ -247,14 +247,11 @@ final class DeltaApplier {
     brought.tryFail(cause);
   }
 
-  /// Its stamp was what it should be, so this is no change but damage.
+  /// The fingerprint matched, so different content means corruption and not an edit.
   private KintsugiException wrong() {
     return KintsugiException.of(
         FailureCode.CORRUPT,
-        "origin "
-            + source.originId()
-            + " holds other bytes than its recipe says: "
-            + source.record().path(),
+        "File " + source.record().path() + " on origin " + source.originId() + " does not match its chunk index",
         "what",
         "source");
   }

@@ -12,18 +12,17 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 
-/// Reads chunks of a file that was written and holds them to its recipe.
+/// Reads selected chunks of a newly written file and verifies them against its chunk index.
 final class FileReadBackVerifier {
-  /// The detail `what` of a failure that says that something else was read than should be there.
+  /// The `what` detail of a read-back mismatch.
   static final String WHAT = "read-back";
 
-  /// Runs that one piece of work reads.
   private static final int AT_ONCE = 8;
 
   private static final int READ_BYTES = 1 << 20;
 
-  /// Chunks that lie one behind the other and are read by one question: two in a row would have a
-  /// bucket send what lies behind them, too.
+  /// Adjacent chunks that are fetched in one read. Two sequential reads would trigger the S3
+  /// driver's read-ahead.
   private record Run(int first, int count, long position, long lengthBytes) {
     boolean goesOnWith(int chunk, int chunkBytes) {
       return chunk == first + count && lengthBytes + chunkBytes <= READ_BYTES;
@@ -35,7 +34,7 @@ final class FileReadBackVerifier {
   private final ChunkIndex recipe;
   private final List<Run> runs = new ArrayList<>();
 
-  /// @param chunks ascending
+  /// @param chunks chunk numbers in ascending order
   FileReadBackVerifier(
       FileOrigin place, StorageDriver.Reading file, ChunkIndex recipe, List<Integer> chunks) {
     this.place = place;
@@ -54,7 +53,7 @@ final class FileReadBackVerifier {
     }
   }
 
-  /// How many bytes were read, if all were right.
+  /// Returns the number of bytes verified, or fails with CORRUPT.
   Future<Long> check() {
     return check(0, 0);
   }
@@ -75,10 +74,10 @@ final class FileReadBackVerifier {
         .compose(bytes -> check(end, readBytes + bytes));
   }
 
-  /// Costs no bytes.
+  /// Returns 0, because the check reads no data.
   private long size() throws DriverException {
     if (file.sizeBytes() != recipe.sizeBytes()) {
-      throw wrong("its length is " + file.sizeBytes());
+      throw wrong("unexpected size " + file.sizeBytes());
     }
     return 0;
   }
@@ -90,7 +89,7 @@ final class FileReadBackVerifier {
       var buffer = ByteBuffer.allocate((int) Math.min(READ_BYTES, length - done));
       int read = file.read(buffer, run.position() + done);
       if (read != buffer.capacity() || !check.take(buffer.flip())) {
-        throw wrong("what lies at " + run.position() + " is not what was put there");
+        throw wrong("content differs at offset " + run.position());
       }
     }
     return length;
@@ -98,6 +97,6 @@ final class FileReadBackVerifier {
 
   private KintsugiException wrong(String why) {
     return KintsugiException.of(
-        FailureCode.CORRUPT, "origin " + place.id() + " was read back: " + why, "what", WHAT);
+        FailureCode.CORRUPT, "Read-back verification failed on origin " + place.id() + ": " + why, "what", WHAT);
   }
 }

@@ -21,16 +21,16 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// One attempt at a new copy: written, flushed, read back as far as that is done, published, and
-/// its recipe kept. An attempt that fails leaves nothing.
+/// One attempt to write a new version of a file: assemble, flush, read back, publish and cache its
+/// chunk index. A failure before publishing leaves the old version unchanged.
 ///
-/// What is read back comes before publishing wherever a place shows what is not published yet; in a
-/// bucket it comes right behind.
+/// Backends that cannot read unpublished data, such as S3, are read back immediately after
+/// publishing.
 final class FileSyncAttempt {
-  /// What is there already.
+  /// The version being replaced.
   ///
-  /// @param stamp of the old copy when it was looked at; null if there was none
-  /// @param used ranges of it are copied
+  /// @param fingerprint null if the file did not exist
+  /// @param reused whether ranges are copied from it
   record Base(@Nullable FileFingerprint stamp, boolean used) {}
 
   private final FileOrigin place;
@@ -80,7 +80,7 @@ final class FileSyncAttempt {
   }
 
   private void makeDirectories() throws DriverException {
-    // It says that something was written here, so that what is left over is looked for.
+    // This directory also signals to the temporary file sweeper that the origin was written to.
     place.driver().createDirectory(ChunkIndexStore.DIRECTORY);
     var judged = request.replaced();
     if (base.stamp() == null && judged != null) {
@@ -117,7 +117,7 @@ final class FileSyncAttempt {
         .mapEmpty();
   }
 
-  /// What a place shows of a file that is not published; null if nothing.
+  /// A reader for the unpublished file, or null if the backend has none.
   private record Shown(StorageDriver.@Nullable Reading reading) {
     static Shown of(StorageDriver.@Nullable Reading reading) {
       return new Shown(reading);
@@ -132,8 +132,8 @@ final class FileSyncAttempt {
     return recipe().sizeBytes() < DeltaPlan.SHORT_BYTES;
   }
 
-  /// So that no writing of others can bear the time of this one; for what keeps no recipe that is
-  /// all the same.
+  /// Ensures that a later external write gets a different modification time. Small files have no
+  /// cached index and skip the wait.
   private Future<Void> settled() {
     var grain = isShort() ? Duration.ZERO : place.driver().timeGrain();
     Promise<Void> passed = Promise.promise();
@@ -195,17 +195,16 @@ final class FileSyncAttempt {
     }
     var old = base.stamp();
     if (old != null && old.modified().equals(time) && old.sizeBytes() == recipe().sizeBytes()) {
-      // Should this process die before it is replaced, it would be taken for that of the new copy.
+      // After a crash, the old index would otherwise match the new version's fingerprint.
       ChunkIndexStore.forget(place.driver(), request.path());
     }
     FileStat.date(place, request.path(), file, time);
   }
 
-  /// What was copied came out of the very file that the recipe is of, and what is replaced is what
-  /// was to be.
+  /// Confirms that the file being replaced, and copied from, is still the version that was indexed.
   private void requireBase() throws DriverException {
     if (!Objects.equals(stampNow(), base.stamp())) {
-      throw place.unavailable("has a file that changes meanwhile: " + request.path());
+      throw place.unavailable("cannot replace " + request.path() + ": the file changed during the sync");
     }
     if (base.stamp() != null) {
       FileStat.requireIdle(place, request.path());
@@ -223,9 +222,7 @@ final class FileSyncAttempt {
     }
   }
 
-  /// Only where it is certain what now bears the name.
-  ///
-  /// @return bytes written
+  /// Caches the index only if the published fingerprint is certain. Returns the bytes written.
   private long keep(StorageDriver.Assembling file) throws DriverException {
     var told = isShort() ? null : file.published();
     if (told == null) {

@@ -11,9 +11,9 @@ import io.vertx.core.Future;
 import java.util.HashSet;
 import java.util.Set;
 
-/// Answers for the plain files of one origin that have copies elsewhere.
+/// Handles [OriginFileSyncContract] for one origin and limits concurrent syncs.
 public final class FileSyncRequestHandler {
-  /// Copies that are brought up to date at a time; each needs a window and, in a bucket, a part.
+  /// Bounds memory: each sync needs a stream window and, on S3, a part buffer.
   private static final int AT_ONCE = 4;
 
   private final FileOrigin place;
@@ -38,18 +38,18 @@ public final class FileSyncRequestHandler {
     }
     if (request.fromOriginId().equals(place.id())) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "both copies lie on origin " + place.id());
+          FailureCode.INVALID_REQUEST, "Cannot sync: source and target are both on origin " + place.id());
     }
     UserFilePaths.requireRate(request.bytesPerSecond());
     place.requireWritable();
     if (busy.contains(path)) {
       throw KintsugiException.of(
-          FailureCode.CONFLICT, "it is being brought up to date already: " + path);
+          FailureCode.CONFLICT, "A sync is already running for " + path);
     }
     if (busy.size() >= AT_ONCE) {
       throw KintsugiException.of(
           FailureCode.QUEUE_FULL,
-          "origin " + place.id() + " brings " + AT_ONCE + " files up to date already");
+          "Origin " + place.id() + " is already running " + AT_ONCE + " syncs; retry later");
     }
     busy.add(path);
     var sink = place.env().streams().connect(request.into());

@@ -7,7 +7,7 @@ import io.kintsugi.delta.FileFingerprint;
 import io.kintsugi.origin.file.UserFilePaths;
 import org.jspecify.annotations.Nullable;
 
-/// What it took to make one copy equal to another, with what was tried in vain.
+/// Accumulates the I/O statistics of one file sync, including failed attempts.
 final class FileSyncStats {
   long sourceReadBytes;
   long targetReadBytes;

@@ -37,15 +37,15 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// One copy of a file on its way to being equal to another: what both hold is found out by their
-/// recipes, what the old copy lacks is brought, and the rest its origin copies by itself.
+/// Makes a file equal to its copy on another origin. Compares their chunk indexes, transfers only
+/// the missing chunks, and falls back to a full copy if a delta is not worthwhile or fails.
 ///
-/// If the process dies, the old copy is whole, or the new one.
+/// After a crash, either the old or the new version is complete.
 final class FileSyncTask {
   private static final Logger LOG = LoggerFactory.getLogger(FileSyncTask.class);
   private static final Duration SIGN_OF_LIFE = Duration.ofSeconds(2);
 
-  /// An old copy so many times as long as the new one is not worth reading.
+  /// A target that is this many times larger than the source is not worth indexing.
   private static final int LONGER_BY = 2;
 
   private final FileOrigin place;
@@ -65,7 +65,7 @@ final class FileSyncTask {
     this.sink = sink;
   }
 
-  /// Done when all is over, whatever came of it; that is said on the stream.
+  /// Always succeeds when the sync ends. The outcome is reported on the stream.
   Future<Void> run() {
     sink.done()
         .onComplete(done -> stop(done.failed() ? KintsugiException.from(done.cause()) : null));
@@ -77,7 +77,7 @@ final class FileSyncTask {
           tell();
           sink.end();
           LOG.info(
-              "origin={} path={} refreshed from={} outcome={} reason={} sizeBytes={} movedBytes={}",
+              "File synced origin={} path={} source={} outcome={} reason={} sizeBytes={} transferredBytes={}",
               place.id(),
               request.path(),
               request.fromOriginId(),
@@ -130,7 +130,7 @@ final class FileSyncTask {
                 .compose(plan -> make(told, plan)));
   }
 
-  /// What is known of the old copy without reading it; null if nothing is.
+  /// Checks the target's precondition and looks up its cached index. Blocks.
   private ChunkIndexStore.Found look() throws DriverException {
     try {
       var stamp = ChunkIndexLoader.stampOf(place, request.path());
@@ -148,7 +148,7 @@ final class FileSyncTask {
     }
   }
 
-  /// What is there must be what was judged, if anything was.
+  /// Records the target's fingerprint. Fails with CONFLICT if the request expects another.
   private void require(@Nullable FileFingerprint stamp) {
     var judged = request.replaced();
     if (judged != null) {
@@ -160,7 +160,6 @@ final class FileSyncTask {
     old = stamp;
   }
 
-  /// What is wanted, and what is there, as far as it is known.
   private record Told(ChunkIndexRecord wanted, @Nullable ChunkIndex kept) {}
 
   private Future<Told> askSource(ChunkIndexStore.Found found) {
@@ -183,7 +182,7 @@ final class FileSyncTask {
           if (meant != null && !UserFilePaths.stamp(meant).equals(told.record().stamp())) {
             throw KintsugiException.of(
                 FailureCode.CONFLICT,
-                "origin " + request.fromOriginId() + " has another file there: " + path,
+                "File " + path + " on source origin " + request.fromOriginId() + " was changed concurrently",
                 "what",
                 "file-changed");
           }
@@ -217,7 +216,8 @@ final class FileSyncTask {
         .compose(recipe -> place.env().compute(() -> DeltaPlan.of(wanted, recipe, limits)));
   }
 
-  /// Why the old copy is not worth reading; null if it is. One of equal length may be equal.
+  /// Returns why indexing the target is not worthwhile, or null. A target of equal size is always
+  /// indexed, since it may be identical.
   private static @Nullable Why pointless(
       FileFingerprint there, ChunkIndex wanted, DeltaPlan.@Nullable Limits limits) {
     if (there.sizeBytes() == wanted.sizeBytes()) {
@@ -268,15 +268,14 @@ final class FileSyncTask {
     if (judged == null || !judged.keep() || stamp == null) {
       return Future.succeededFuture();
     }
-    at("keeping the old copy", 0, stamp.sizeBytes());
+    at("quarantining the old copy", 0, stamp.sizeBytes());
     return new FileQuarantine(place, request.path(), stamp, () -> gone)
         .keep()
         .onSuccess(name -> bill.keptAs = name)
         .mapEmpty();
   }
 
-  /// Why all of it is brought after the attempt to use the old copy failed; null if that would not
-  /// help.
+  /// Returns why a failed delta should be retried as a full copy, or null if that would not help.
   private static @Nullable Why another(Throwable cause) {
     if (DriverErrorMapper.fault(cause) instanceof DriverError.Io) {
       return Why.NO_COPYING;
@@ -287,7 +286,7 @@ final class FileSyncTask {
   }
 
   private Future<FileRefreshed> again(Told told, Why why) {
-    LOG.warn("origin={} path={} is brought whole because={}", place.id(), request.path(), why);
+    LOG.warn("Delta sync failed, copying the full file origin={} path={} reason={}", place.id(), request.path(), why);
     return place
         .run(() -> {
           ChunkIndexStore.forget(place.driver(), request.path());
@@ -311,7 +310,7 @@ final class FileSyncTask {
   private Future<Void> attempt(Told told, List<Piece> pieces, boolean fromOld) {
     if (gone) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.CANCELLED, "nobody wants it any more"));
+          KintsugiException.of(FailureCode.CANCELLED, "File sync was cancelled"));
     }
     long size = told.wanted().recipe().sizeBytes();
     var ear = new DeltaApplier.Ear(done -> at("writing", done, size), () -> gone);

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Synchronizes user files between origins by transferring only the chunks that differ.
 @NullMarked
 package io.kintsugi.origin.sync;
 

@@ -20,18 +20,17 @@ import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Tells a shard that cannot be read from a place that cannot. An error says nothing of a shard;
-/// but what errs again where other bytes come from the disk, before and after, lies on a bad
-/// sector. That is put into the queue: it is looked at again, and if it stays so, it is absent.
+/// Distinguishes an unreadable shard from a failing origin. If a shard fails twice while the marker
+/// stays readable from disk, it is probably on a bad sector. The shard is then queued for heal,
+/// which checks it again before treating it as lost.
 final class BadSectorDetector {
   private static final Logger LOG = LoggerFactory.getLogger(BadSectorDetector.class);
   private static final int PROOF_BYTES = 512;
 
   private BadSectorDetector() {}
 
-  /// Looks; where bytes could not be read, once more.
-  ///
-  /// @return what was found; it fails as the look did unless it is this shard alone
+  /// Runs a verification and retries it once after an I/O error. Fails with the error unless it is
+  /// confined to this shard.
   static Future<ShardFinding> look(
       ShardOrigin origin, ShardName name, Supplier<Future<ShardFinding>> look) {
     return look.get()
@@ -43,13 +42,13 @@ final class BadSectorDetector {
   private static Future<ShardFinding> tell(ShardOrigin origin, ShardName name, Throwable cause) {
     return ifOfItAlone(origin, cause)
         .map(_ -> {
-          var why = "it alone cannot be read: " + origin.doubt(IoOperationType.READ, cause).text();
+          var why = "suspected bad sector: " + origin.doubt(IoOperationType.READ, cause).text();
           report(origin, name, why);
           return ShardFindingMapper.unreachable(name.path(), why);
         });
   }
 
-  /// Fails with the cause unless the place gives other bytes now, and is still ours.
+  /// Fails with `cause` unless it is an I/O error and the marker still reads and verifies.
   private static Future<Boolean> ifOfItAlone(ShardOrigin origin, Throwable cause) {
     return !(DriverErrorMapper.fault(cause) instanceof DriverError.Io)
         ? Future.failedFuture(cause)
@@ -60,7 +59,7 @@ final class BadSectorDetector {
             .compose(well -> well ? Future.succeededFuture(true) : Future.failedFuture(cause));
   }
 
-  /// Of the disk, not of what is remembered of it.
+  /// Bypasses the page cache to test the disk itself.
   private static boolean givesBytes(ShardOrigin origin) throws DriverException {
     var marker = origin.driver().openUncached(OriginMarker.FILE_NAME);
     try {
@@ -88,8 +87,7 @@ final class BadSectorDetector {
             new ReportDamage(List.of(damage), "read", null, null))
         .onFailure(cause ->
             LOG.warn(
-                "shard={} origin={} cannot be read, which is not reported: the next look tells it"
-                    + " again: {}",
+                "Failed to report unreadable shard, the next verification will retry shard={} origin={} error={}",
                 name.path(),
                 origin.id(),
                 KintsugiException.from(cause).text()));

@@ -24,13 +24,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.IntFunction;
 
-/// A look at many shards of one pack. Neighbours are read together and most are sound; the few that
-/// are not are then looked at one by one, and what that shows is told.
+/// Verifies the expected shards of one pack. A fast sequential pass finds the suspects, which are
+/// then verified individually to produce findings.
 public final class PackVerifier {
-  /// After so many shards that could not be read, the rest is not tried.
+  /// The remaining suspects are skipped after this many consecutive read failures.
   private static final int UNREAD_MAX = 4;
 
-  /// A shard that is expected in the pack.
   record Expected(ShardName name, PackLocation place, String footerSha256) {}
 
   private final ShardOrigin origin;
@@ -50,7 +49,7 @@ public final class PackVerifier {
 
   public static Future<RecordFindings> at(ShardOrigin origin, VerifyRecords request) {
     if (request.bytesPerSecond() < 0) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "a pace is not negative");
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Rate limit must not be negative: " + request.bytesPerSecond());
     }
     var records =
         request.records().stream().map(record -> expected(request.pack(), record)).toList();
@@ -121,7 +120,7 @@ public final class PackVerifier {
     if (unread >= UNREAD_MAX) {
       tell(
           ShardFindingMapper.unreachable(
-              record.name().path(), "not tried after others could not be read"));
+              record.name().path(), "skipped after repeated read failures"));
       return Future.succeededFuture();
     }
     return ShardVerifier.at(origin, record.name(), record.place(), depth, pace)
@@ -143,7 +142,7 @@ public final class PackVerifier {
     }
   }
 
-  /// The pack as a whole is not there, or cannot be read.
+  /// Reports all records as missing or unreachable.
   private Future<Void> unread(String pack, Throwable cause) {
     var failure = origin.fail(IoOperationType.READ, cause);
     if (failure.is(FailureCode.INTERNAL_ERROR)) {
@@ -159,12 +158,12 @@ public final class PackVerifier {
         .isStillOurs()
         .map(ours -> {
           records.forEach(record ->
-              tell(ShardFindingMapper.absent(record.name().path(), "no pack " + pack, ours)));
+              tell(ShardFindingMapper.absent(record.name().path(), "pack not found: " + pack, ours)));
           return null;
         });
   }
 
-  /// One after another; loops over what is done at once, so that many of those do not nest.
+  /// Runs tasks in order. Loops over tasks that complete immediately, to keep the stack shallow.
   private static Future<Void> inTurn(int count, IntFunction<Future<Void>> work) {
     Promise<Void> done = Promise.promise();
     proceed(0, count, work, done);

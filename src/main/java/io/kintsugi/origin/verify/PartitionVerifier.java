@@ -28,17 +28,17 @@ import java.util.function.IntFunction;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// A look at every shard of one leaf, told line by line. Names that are no shard's are passed over.
+/// Verifies every shard file in one partition and streams the findings as JSON lines. Ignores files
+/// that are not named like shards.
 public final class PartitionVerifier {
   private static final Logger LOG = LoggerFactory.getLogger(PartitionVerifier.class);
 
-  /// Names whose sizes are asked for in one go.
   private static final int SIZES_AT_ONCE = 128;
 
-  /// Lines are sent together up to this size.
+  /// Findings of a QUICK verification are buffered up to this size.
   private static final int FLUSH_BYTES = 16 * 1024;
 
-  /// How often a long look at one shard gives a sign of life: a space, which JSON ignores.
+  /// An idle stream receives a space, which JSON parsers ignore.
   private static final Duration SIGN_OF_LIFE = Duration.ofSeconds(5);
 
   private final ShardOrigin origin;
@@ -58,7 +58,7 @@ public final class PartitionVerifier {
     pace = new ByteRateLimiter(request.bytesPerSecond(), origin.env().nanos());
   }
 
-  /// Begins; whatever happens is said on the stream.
+  /// Starts the verification. Results and errors are reported on the stream.
   public void start() {
     sink.done()
         .onComplete(_ -> {
@@ -95,7 +95,7 @@ public final class PartitionVerifier {
                   .toList();
           if (names.size() < found.size()) {
             LOG.debug(
-                "origin={} leaf={} strangeNames={}",
+                "Ignoring unrecognized files origin={} partition={} count={}",
                 origin.id(),
                 request.leaf(),
                 found.size() - names.size());
@@ -135,14 +135,14 @@ public final class PartitionVerifier {
         });
   }
 
-  /// One after another, until nobody listens any more.
+  /// Runs tasks in order until the stream is cancelled.
   private Future<Void> inTurn(int count, IntFunction<Future<Void>> work) {
     Promise<Void> done = Promise.promise();
     proceed(0, count, work, done);
     return done.future();
   }
 
-  /// Loops over what is done at once, so that many of those neither nest nor chain.
+  /// Loops over tasks that complete immediately, to keep the stack shallow.
   private void proceed(int first, int count, IntFunction<Future<Void>> work, Promise<Void> done) {
     for (int at = first; at < count && !gone; at++) {
       var step = work.apply(at);
@@ -165,7 +165,7 @@ public final class PartitionVerifier {
       try {
         found.add(ShardFindingMapper.ofSize(name.path(), origin.driver().sizeOf(name.path())));
       } catch (DriverException e) {
-        // A name that went away since it was listed says nothing; the next look tells.
+        // A file that disappeared after the listing is inconclusive until the next scan.
         found.add(ShardFindingMapper.unreachable(name.path(), e.fault()));
       }
     }

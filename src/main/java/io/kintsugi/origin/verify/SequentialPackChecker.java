@@ -20,12 +20,12 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Reads the expected shards of a pack from its beginning to its end, in large pieces, and names
-/// those that are not beyond doubt. It holds one piece, and no thread while it waits for its pace.
+/// Checks the expected shards of a pack in large sequential reads and returns those that did not
+/// verify. Uses one buffer, and holds no thread while throttled.
 final class SequentialPackChecker {
   private static final int PIECE_BYTES = 1 << 20;
 
-  /// Reading over what nobody wants is quicker than leaving it out, up to this size.
+  /// Reading through a gap up to this size is faster than a separate read.
   private static final int BRIDGE_BYTES = 32 * 1024;
 
   private final ShardOrigin origin;
@@ -64,7 +64,8 @@ final class SequentialPackChecker {
     return readBytes;
   }
 
-  /// Done with what is to be looked at closer, by their order. Fails only if the place hangs.
+  /// Returns the suspects in offset order. Driver errors produce suspects; a timeout fails the
+  /// future.
   Future<List<Expected>> run() {
     Promise<Boolean> done = Promise.promise();
     judge(done);
@@ -99,7 +100,7 @@ final class SequentialPackChecker {
           pieceBytes = read;
           readBytes += read;
           if (read < length) {
-            // It became shorter since it was opened.
+            // The pack was truncated after it was opened.
             packBytes = offset + read;
           }
           rest(read, () -> judge(done));
@@ -108,7 +109,7 @@ final class SequentialPackChecker {
           if (DriverErrorMapper.fault(cause) == null) {
             done.fail(cause);
           } else {
-            // One bad spot must not hide what is around it, nor make a disk ill.
+            // A bad sector must neither hide neighboring records nor make the origin unhealthy.
             origin.doubt(IoOperationType.READ, cause);
             skip(offset + length);
             judge(done);
@@ -125,7 +126,7 @@ final class SequentialPackChecker {
     }
   }
 
-  /// Whatever touches a piece that could not be read is looked at alone.
+  /// Marks every record that overlaps a failed read for individual verification.
   private void skip(long end) {
     pieceBytes = 0;
     checker = null;
@@ -134,7 +135,7 @@ final class SequentialPackChecker {
     } while (at < records.size() && records.get(at).place().offset() < end);
   }
 
-  /// From what is wanted next on, over the neighbours.
+  /// Extends the needed range over adjacent records.
   private int pieceLength() {
     long end = wantedOffset + wantedBytes;
     long limit = Math.min(packBytes, wantedOffset + PIECE_BYTES);
@@ -152,7 +153,7 @@ final class SequentialPackChecker {
     return depth != Depth.NORMAL || recordBytes <= BRIDGE_BYTES;
   }
 
-  /// Judges all that the piece holds; answers whether more is wanted. Runs off the event loop.
+  /// Checks the buffered data and returns whether more is needed. Runs off the event loop.
   private boolean judgePiece() {
     while (at < records.size()) {
       var record = records.get(at);
@@ -189,7 +190,7 @@ final class SequentialPackChecker {
         PackRecord.fileBytes(presentBytes));
   }
 
-  /// Hands over what is wanted; answers whether the piece had it.
+  /// Passes a range to the checker, or returns false if it is not buffered.
   private boolean accept(ShardChecker check, ShardChecker.Want want, long place, long present) {
     boolean isHead = want.offset() == 0;
     long from = PackRecord.offset(want.offset());

@@ -16,38 +16,38 @@ import io.kintsugi.format.StripeLayout;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Says what was found of a shard in the words of the contract.
+/// Converts the results of shard checks to the findings of the bus API.
 @Pure
 public final class ShardFindingMapper {
-  /// No shard's file is shorter: header area and the least of footers.
+  /// The header area plus the smallest possible footer.
   static final long LEAST_BYTES = StripeLayout.FILE_HEADER_BYTES + ShardFooter.TRAILER_BYTES + 1L;
 
   private static final int FAULTS_TOLD = 4;
 
   private ShardFindingMapper() {}
 
-  /// What name and size alone tell.
+  /// Classifies a standalone shard by its size.
   static ShardFinding ofSize(String name, long sizeBytes) {
     boolean possible = sizeBytes >= LEAST_BYTES;
     return new ShardFinding(
         name,
         sizeBytes,
         possible ? ShardStatus.HEALTHY : ShardStatus.CORRUPT,
-        possible ? null : "shorter than any shard",
+        possible ? null : "smaller than the minimum shard size",
         false,
         !possible,
         null,
         0);
   }
 
-  /// What the size of its pack alone tells of a shard.
+  /// Classifies a packed shard by the size of its pack.
   static ShardFinding ofSize(String name, PackLocation packed, long packBytes) {
     long present = Math.clamp(packBytes - packed.offset(), 0, packed.sizeBytes());
     long sizeBytes = PackRecord.fileBytes(present);
     var why =
         present < packed.sizeBytes()
-            ? "the pack ends before it does"
-            : sizeBytes < LEAST_BYTES ? "shorter than any shard" : null;
+            ? "the pack is truncated"
+            : sizeBytes < LEAST_BYTES ? "smaller than the minimum shard size" : null;
     return new ShardFinding(
         name,
         sizeBytes,
@@ -63,10 +63,10 @@ public final class ShardFindingMapper {
     return ", at " + packed.offset() + " of " + packed.pack();
   }
 
-  /// What reading told.
+  /// Converts the result of reading a shard.
   ///
-  /// @param packed null: a file of its own
-  /// @param layout by which the blocks were judged; null if nothing told it
+  /// @param packLocation null for a standalone file
+  /// @param layout the header used to locate the blocks, or null if none could be determined
   public static ShardFinding of(
       String name,
       @Nullable PackLocation packed,
@@ -117,14 +117,14 @@ public final class ShardFindingMapper {
     return report.faultCount() > FAULTS_TOLD ? told + " of " + report.faultCount() : told;
   }
 
-  /// A name that is not there.
+  /// Reports MISSING only if the marker verified afterwards, and otherwise UNREACHABLE.
   static ShardFinding absent(String name, String why, boolean markerVerifiedAfterwards) {
     return markerVerifiedAfterwards
         ? nothingRead(name, ShardStatus.MISSING, why)
-        : nothingRead(name, ShardStatus.UNREACHABLE, why + ", and the origin is not ours now");
+        : nothingRead(name, ShardStatus.UNREACHABLE, why + ", and the origin's marker did not verify");
   }
 
-  /// A shard that could not be read: nothing follows from that.
+  /// Reports a read failure, which is not evidence of damage.
   static ShardFinding unreachable(String name, String why) {
     return nothingRead(name, ShardStatus.UNREACHABLE, why);
   }
@@ -137,20 +137,19 @@ public final class ShardFindingMapper {
     return new ShardFinding(name, 0, evidence, why, false, false, null, 0);
   }
 
-  /// A shard that is sound, but of which another footer was committed.
+  /// Reports a self-consistent shard whose footer differs from the one in the catalog.
   public static ShardFinding otherFooter(ShardFinding sound, PackLocation packed, Depth depth) {
     return new ShardFinding(
         sound.name(),
         sound.sizeBytes(),
         ShardStatus.CORRUPT,
-        "its footer is not the one that was committed" + place(packed),
+        "the footer differs from the committed one" + place(packed),
         reading(depth).readsBlocks(),
         false,
         sound.footerSha256(),
         sound.readBytes());
   }
 
-  /// How the format's checker calls a depth that reads.
   public static ShardChecker.Depth reading(Depth depth) {
     return switch (depth) {
       case QUICK, NORMAL -> ShardChecker.Depth.NORMAL;

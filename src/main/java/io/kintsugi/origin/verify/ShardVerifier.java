@@ -29,12 +29,12 @@ import java.util.Arrays;
 import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 
-/// A look at one shard where it lies. It holds one window of its bytes, and no thread while it
-/// waits for its pace.
+/// Verifies one shard on its origin to a given depth. Buffers one window at a time, and holds no
+/// thread while throttled.
 public final class ShardVerifier {
   private static final byte[] NOTHING = new byte[0];
 
-  /// What is read at once where that is quicker.
+  /// The read size for backends that favor large reads.
   private static final int LARGE_BYTES = 2 << 20;
 
   private final ShardOrigin origin;
@@ -67,15 +67,15 @@ public final class ShardVerifier {
     checker = checker(ShardChecker.Expected.of(name));
   }
 
-  /// Looks at a file; an error of the place is a finding, not a failure.
+  /// Verifies a standalone shard file.
   static Future<ShardFinding> at(
       ShardOrigin origin, ShardName name, Depth depth, ByteRateLimiter pace) {
     return at(origin, name, null, depth, pace);
   }
 
-  /// Looks; an error of the place is a finding, not a failure.
+  /// Verifies a shard. Backend errors are returned as findings.
   ///
-  /// @param packed null: a file of its own
+  /// @param packLocation null for a standalone file
   public static Future<ShardFinding> at(
       ShardOrigin origin,
       ShardName name,
@@ -105,7 +105,7 @@ public final class ShardVerifier {
   private static Future<ShardFinding> unread(
       ShardOrigin origin, String path, @Nullable PackLocation packed, Throwable cause) {
     var failure = origin.fail(IoOperationType.READ, cause);
-    var missing = packed == null ? "no such name" : "no pack " + packed.pack();
+    var missing = packed == null ? "file not found" : "pack not found: " + packed.pack();
     return DriverErrorMapper.fault(cause) instanceof DriverError.NotFound
         ? origin.isStillOurs().map(ours -> ShardFindingMapper.absent(path, missing, ours))
         : failure.is(FailureCode.INTERNAL_ERROR)
@@ -131,13 +131,13 @@ public final class ShardVerifier {
                 report,
                 report.header() == null ? told : report.header(),
                 readBytes))
-        // A read that went wrong may still be under way, into the window.
+        // After a timeout, a read may still be writing to the buffer.
         .onSuccess(_ -> origin.windows.giveBack(window))
         .onComplete(_ -> shard.release().run());
   }
 
-  /// Without a header nobody knows where blocks begin and end; a sound footer tells it too, and
-  /// then it can be said whether the header alone is lost.
+  /// Recovers the block layout from the footer when the header is damaged, to determine whether the
+  /// blocks are intact.
   private Future<ShardCheckResult> retryByFooter(ShardCheckResult first) {
     long offset = Math.max(0, sizeBytes - ShardFooter.MAX_BYTES);
     return read(offset, (int) (sizeBytes - offset))
@@ -186,7 +186,7 @@ public final class ShardVerifier {
         .onFailure(checked::fail);
   }
 
-  /// How much is read for a want: whole blocks that follow it too, up to so many bytes.
+  /// Extends a read over the following complete blocks, up to `maxBytes`.
   private int length(ShardChecker.Want want, int mostBytes) {
     long left = sizeBytes - want.offset();
     int head = want.offset() == 0 ? StripeLayout.FILE_HEADER_BYTES : 0;
@@ -196,9 +196,7 @@ public final class ShardVerifier {
         : (int) Math.max(want.length(), left <= mostBytes ? left : whole);
   }
 
-  /// The thread that reads judges the bytes where the disk has put them.
-  ///
-  /// @return how many were read
+  /// Checks the driver's own buffer on the I/O thread and returns the number of bytes read.
   private Future<Integer> inPlace(ShardChecker.Want want) {
     int length = length(want, LARGE_BYTES);
     return origin
@@ -229,7 +227,7 @@ public final class ShardVerifier {
         .compose(bytes -> origin.env().compute(() -> judge(bytes, want.offset(), length)));
   }
 
-  /// After the header and what came with it all windows follow each other.
+  /// After the first window, a deep check reads sequentially.
   private void expect(long offset) {
     if (depth != Depth.NORMAL && offset > 0 && !expected) {
       expected = true;
@@ -237,11 +235,12 @@ public final class ShardVerifier {
     }
   }
 
-  /// Hands over all that the window holds, and what the file has not; runs off the event loop.
+  /// Passes the window to the checker, including short ranges at the end of the file. Runs off the
+  /// event loop.
   private int judge(ByteBuffer bytes, long windowOffset, int windowAsked) {
     int windowBytes = bytes.remaining();
     long end = windowOffset + windowBytes;
-    // A file that became shorter while it was looked at ends here too.
+    // A short read means that the file was truncated during verification.
     boolean atEnd = end >= sizeBytes || windowBytes < windowAsked;
     var want = checker.next();
     while (want != null && (want.offset() + want.length() <= end || atEnd)) {
@@ -250,7 +249,7 @@ public final class ShardVerifier {
       checker.accept(bytes.slice((int) Math.min(from, windowBytes), have));
       want = checker.next();
       if (want != null && want.offset() < windowOffset) {
-        throw new IllegalStateException("wants do not rise");
+        throw new IllegalStateException("The checker requested ranges out of order");
       }
     }
     return windowBytes;
@@ -278,10 +277,10 @@ public final class ShardVerifier {
         .onSuccess(read -> readBytes += read);
   }
 
-  /// The name that a question asks about.
+  /// Parses a shard path, or fails with INVALID_REQUEST.
   public static ShardName parse(String path) {
     return StoragePaths.parse(path)
         .orElseThrow(
-            () -> KintsugiException.of(FailureCode.INVALID_REQUEST, "not a shard's name: " + path));
+            () -> KintsugiException.of(FailureCode.INVALID_REQUEST, "Invalid shard name: " + path));
   }
 }

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Verifies shards on the node that hosts their origin, so that only findings cross the bus.
 @NullMarked
 package io.kintsugi.origin.verify;
 

@@ -18,15 +18,15 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Looks out for what others do to the shards of one origin, as long as that is ours and well.
+/// Publishes external changes to the shard files of an origin while it is owned and healthy or
+/// degraded.
 ///
-/// A watch that ended, and one whose origin was away meanwhile, is begun anew, and what may have
-/// been missed is said to be unsure.
+/// An interrupted watch is restarted and reports an overflow, because events may have been missed.
 public final class OriginWatcher {
   private static final Logger LOG = LoggerFactory.getLogger(OriginWatcher.class);
   private static final Duration AGAIN = Duration.ofSeconds(5);
 
-  /// Every folder is registered before anything is told, and looked through for folders.
+  /// Starting is slow because every directory must be listed and registered.
   private static final Duration BEGINNING = Duration.ofMinutes(10);
 
   private final RuntimeEnvironment env;
@@ -42,7 +42,7 @@ public final class OriginWatcher {
   private boolean wanted;
   private boolean closed;
 
-  /// Told by a thread of the watch, heard on the verticle's context.
+  /// The queue of the current watch. Events from earlier queues are ignored.
   private @Nullable WatchEventQueue inbox;
 
   public OriginWatcher(
@@ -59,7 +59,7 @@ public final class OriginWatcher {
     settled = new WatchEventDebouncer(env, own, this::tell);
   }
 
-  /// Takes note of how the origin is now.
+  /// Starts or stops the watch according to the origin's state.
   public void note(OriginState state) {
     boolean well = state.health().equals("healthy") || state.health().equals("degraded");
     wanted =
@@ -96,7 +96,7 @@ public final class OriginWatcher {
           beginning = false;
           if (begun.failed()) {
             LOG.debug(
-                "origin={} not watched: {}",
+                "Failed to start watch origin={} error={}",
                 origin.id(),
                 KintsugiException.from(begun.cause()).text());
             again();
@@ -110,7 +110,7 @@ public final class OriginWatcher {
 
   private void took(Watching begun) {
     watching = begun;
-    LOG.info("origin={} watched=true", origin.id());
+    LOG.info("Watch started origin={}", origin.id());
     if (missed) {
       settled.note(new Change.Overflowed(StoragePaths.OBJECTS));
     }
@@ -132,7 +132,7 @@ public final class OriginWatcher {
       return;
     }
     if (change instanceof Change.Ended(var fault)) {
-      LOG.info("origin={} watched=false reason=\"{}\"", origin.id(), fault.text());
+      LOG.info("Watch ended origin={} reason=\"{}\"", origin.id(), fault.text());
       letGo();
       again();
       return;
@@ -166,7 +166,6 @@ public final class OriginWatcher {
     });
   }
 
-  /// Nothing is told any more.
   public void close() {
     closed = true;
     wanted = false;

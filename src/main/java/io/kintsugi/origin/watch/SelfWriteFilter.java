@@ -10,13 +10,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 
-/// Names that this process touches just now or touched a moment ago, so that what is heard of them
-/// is nobody else's doing.
+/// Tracks the paths that this process is modifying or just modified, so that their watch events are
+/// not mistaken for external changes.
 public final class SelfWriteFilter {
-  /// Whoever watches hears so late of it at most.
+  /// The longest expected delay of a watch event.
   static final Duration LINGER = Duration.ofSeconds(2);
 
-  /// Of names touched a moment ago. Those that fell out are looked at as others' would be.
+  /// Events for evicted paths are treated as external.
   private static final int NAMES_MAX = 20_000;
 
   private final RuntimeEnvironment env;
@@ -27,26 +27,24 @@ public final class SelfWriteFilter {
     this.env = env;
   }
 
-  /// While a file is written. If it vanishes, that is somebody else's doing.
+  /// Suppresses modification events for the path. Its deletion is still reported.
   public <T> Future<T> writing(String name, Supplier<Future<T>> work) {
     return written.during(List.of(name), work);
   }
 
-  /// While files are moved or removed.
+  /// Suppresses all events for paths that are being moved or removed.
   public <T> Future<T> clearing(Collection<String> names, Supplier<Future<T>> work) {
     return cleared.during(names, work);
   }
 
-  /// Whether it is this process that made what bears a name appear, or vanish.
   boolean did(String name, boolean gone) {
     return cleared.has(name) || (!gone && written.has(name));
   }
 
-  /// Names touched in one way.
   private final class Touched {
     private final Map<String, Integer> busy = new HashMap<>();
 
-    /// When each was done with, the oldest first.
+    /// Completion times in nanoseconds, oldest first.
     private final Map<String, Long> done = new LinkedHashMap<>();
 
     <T> Future<T> during(Collection<String> names, Supplier<Future<T>> work) {

@@ -5,14 +5,14 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.regex.Pattern;
 
-/// Whether and how an origin is watched.
+/// The parsed `watch` setting of an origin.
 ///
-/// @param interval between two looks, where the place does not tell
+/// @param interval the polling interval for backends without change notifications
 public record WatchConfig(boolean on, Duration interval) {
   static final Duration USUAL = Duration.ofSeconds(60);
   private static final Pattern TIME = Pattern.compile("([1-9][0-9]{0,5})(s|m|h)");
 
-  /// Fails with IllegalArgumentException at what it does not understand.
+  /// Throws [IllegalArgumentException] for an invalid value.
   public static WatchConfig of(Map<String, String> settings) {
     var text = settings.getOrDefault(OriginKind.WATCH, "false");
     if (text.equals("true") || text.equals("false")) {
@@ -21,7 +21,7 @@ public record WatchConfig(boolean on, Duration interval) {
     var time = TIME.matcher(text);
     if (!time.matches()) {
       throw new IllegalArgumentException(
-          "watch must be true, false or a time such as 60s, not '" + text + "'");
+          "watch must be true, false or a duration such as 60s, not '" + text + "'");
     }
     long count = Long.parseLong(time.group(1));
     return new WatchConfig(

@@ -12,28 +12,25 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/// Gathers changes until nothing came for a while, and tells each name once, by what it was last.
-/// What this process does itself is not told.
+/// Collects watch events until a quiet period, then reports each shard path once with its latest
+/// state. Drops changes made by this process.
 final class WatchEventDebouncer {
-  /// Nothing came for so long.
   static final Duration QUIET = Duration.ofMillis(200);
 
-  /// Where something comes all the time, it is told so often nevertheless.
+  /// Bounds the delay when events never stop.
   static final Duration LONGEST = Duration.ofSeconds(2);
 
-  /// Names that are gathered; of more it is only told that there were more.
+  /// Further paths are reported as an overflow.
   static final int NAMES_MAX = 2_000;
 
   private static final int NAMES_TOLD_AT_ONCE = 200;
 
-  /// Some of what happened.
   record News(List<String> changed, List<String> vanished, List<String> unsure) {}
 
   private final RuntimeEnvironment env;
   private final SelfWriteFilter own;
   private final Consumer<News> listener;
 
-  /// Whether what bears the name is gone.
   private final Map<String, Boolean> names = new LinkedHashMap<>();
 
   private final Set<String> unsure = new LinkedHashSet<>();
@@ -60,7 +57,7 @@ final class WatchEventDebouncer {
     timer = env.after(Duration.ofNanos(Math.clamp(left, 1, QUIET.toNanos())), this::tell);
   }
 
-  /// False if nobody wants to know.
+  /// Returns false if the event is ignored.
   private boolean gather(Change change) {
     return switch (change) {
       case Change.Appeared(var path, var directory) -> !directory && gather(path, false);

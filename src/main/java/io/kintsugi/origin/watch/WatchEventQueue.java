@@ -8,8 +8,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
-/// Takes changes from a thread of a watch to a verticle's context. It has room for so many; what
-/// comes beyond is an overflow.
+/// A bounded queue that passes events from a watch thread to a verticle's context. Dropped events
+/// are reported as an overflow.
 final class WatchEventQueue implements Consumer<Change> {
   private static final int ROOM = 4096;
 

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Detects external changes to shard files, so that they can be verified before the next scan.
 @NullMarked
 package io.kintsugi.origin.watch;
 

@@ -18,7 +18,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// Blocks by CID: put, had, listed, counted and deleted.
+/// REST endpoints to store, read, list and delete content-addressed blocks by CID.
 public final class BlockResource {
   private static final int PAGE_BLOCKS = 100;
   private static final int PAGE_BLOCKS_MAX = 1_000;
@@ -58,14 +58,14 @@ public final class BlockResource {
   private static KintsugiException mismatch(Cid wanted, Cid named) {
     return new KintsugiException(
         FailureCode.INVALID_REQUEST,
-        "the bytes are not those that this CID names",
+        "The body does not match the CID",
         Map.of(
             "cid",
             wanted.text(),
             "found",
             named.text(),
             "hint",
-            "send the block as raw bytes, or POST it to /api/v1/blocks to be told its CID"));
+            "Send the block as raw bytes, or POST it to /api/v1/blocks to obtain its CID"));
   }
 
   private static RestResponse reply(CidBlockStore.Put put) {

@@ -28,7 +28,7 @@ import java.util.List;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// Buckets: how their objects are kept, and how safe they are now.
+/// REST endpoints for bucket settings and the durability report.
 public final class BucketResource {
   private static final int DATA_MAX = 16;
   private static final int PARITY_MAX = 8;
@@ -81,7 +81,7 @@ public final class BucketResource {
           return VersionEtags.mustExist(asked)
               ? Future.failedFuture(
                   KintsugiException.of(
-                      FailureCode.PRECONDITION_FAILED, "there is no bucket " + name))
+                      FailureCode.PRECONDITION_FAILED, "Bucket " + name + " does not exist"))
               : create(change).map(bucket -> reply(RestResponse.CREATED, bucket));
         });
   }
@@ -106,13 +106,14 @@ public final class BucketResource {
     var m = body.wholeInt("m", 0, PARITY_MAX);
     for (var name : List.of("k", "m")) {
       if (!body.has(name)) {
-        body.refuse(name, "is missing; a layout is k shards of data and m of parity");
+        body.refuse(name, "is missing; a layout needs k data shards and m parity shards");
       }
     }
     return k == null || m == null ? null : new ErasureLayout(k, m);
   }
 
-  /// What only a change can say follows the creation; asked again, the rest is done.
+  /// Creates the bucket, then applies the settings that creation does not accept. A retry completes
+  /// a partial result.
   private Future<Bucket> create(ChangeBucket request) {
     var bus = env.bus();
     return bus.request(

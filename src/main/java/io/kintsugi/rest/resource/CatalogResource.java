@@ -17,7 +17,7 @@ import io.vertx.core.json.JsonObject;
 import java.util.List;
 import java.util.TreeMap;
 
-/// The catalog and its journal: whether it is in use, and its way back from the origins.
+/// REST endpoints to inspect the catalog's journal and rebuild the catalog from the origins.
 public final class CatalogResource {
   private final RuntimeEnvironment env;
 

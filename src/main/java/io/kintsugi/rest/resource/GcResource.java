@@ -15,7 +15,7 @@ import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
 
-/// What waits to be given back on the origins, and was.
+/// REST endpoints to inspect and trigger garbage collection.
 public final class GcResource {
   private final RuntimeEnvironment env;
 

@@ -27,7 +27,7 @@ import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// Heals somebody asks for: queued, watched, called off; and what is healed now, whoever wanted it.
+/// REST endpoints to submit, inspect and cancel heal requests, and to list running heals.
 public final class HealResource {
   private static final String RUNNING = "Running";
   private static final int RETRIES = 3;
@@ -105,7 +105,7 @@ public final class HealResource {
             }));
   }
 
-  /// Stands on the first page alone, unless ended or waiting requests are asked for.
+  /// Running heals appear only on the first page, and only if the status filter includes them.
   private Future<JsonArray> active(ListHeals request) {
     boolean wanted = request.status() == null || request.status().equals(RUNNING);
     if (!wanted || request.after() != null) {

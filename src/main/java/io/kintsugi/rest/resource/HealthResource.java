@@ -37,20 +37,19 @@ import java.util.List;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// How the node is. Every part is asked at once and briefly, so that a dead one is told of instead
-/// of waited for.
+/// REST endpoints for node health, liveness and readiness. Components are queried in parallel with
+/// a short timeout, so that an unresponsive one is reported instead of blocking the response.
 public final class HealthResource {
   private static final long TIMEOUT_MILLIS = 2_000;
   private static final String UNRECOVERABLE = "heal_queue_unrecoverable";
   private static final String CATALOG_FREE = "catalog_free_bytes";
 
-  /// PostgreSQL may write so much between two checkpoints, and ends where it cannot.
+  /// PostgreSQL can write this much between checkpoints, and shuts down if the disk fills up.
   private static final long CATALOG_FREE_MIN = 1L << 30;
 
   private final RuntimeEnvironment env;
   private final String version;
 
-  /// What the whole round of questions brought.
   private record Round(
       List<ComponentHealth> parts, @Nullable Node node, @Nullable Policies policies) {
     ComponentHealth.Condition worst() {
@@ -103,8 +102,8 @@ public final class HealthResource {
         .put("subsystems", subsystems);
   }
 
-  /// What is wrong is said before what was wished; each part tells on its own whether it is
-  /// stopped.
+  /// Degradation takes precedence over the configured run state. Stopped components do not count as
+  /// degraded.
   private static String word(Round round) {
     var policies = round.policies();
     boolean wrong =
@@ -122,7 +121,7 @@ public final class HealthResource {
     return round()
         .map(round -> {
           var worst = round.worst();
-          // Unknown is no answer for a whole: it counts as degraded.
+          // The overall status reports unknown as degraded.
           var whole =
               worst == ComponentHealth.Condition.UNKNOWN
                   ? ComponentHealth.Condition.DEGRADED
@@ -149,7 +148,7 @@ public final class HealthResource {
           part.name(),
           new JsonObject()
               .put("status", part.condition().label())
-              .put("message", part.isStopped() ? "it was stopped" : part.errorMessage())
+              .put("message", part.isStopped() ? "stopped by an operator" : part.errorMessage())
               .put("last_check", ResponseEnvelope.time(part.lastCheck())));
     }
     return components;
@@ -234,12 +233,12 @@ public final class HealthResource {
                 policies.result().value()));
   }
 
-  /// A healer that has nothing to do may have given up.
+  /// An idle healer does not imply health: it may have given up on some segments.
   private static @Nullable String lost(@Nullable MetricValues figures) {
     long segments = figure(figures, UNRECOVERABLE, 0);
     return segments == 0
         ? null
-        : "%d segments have lost more shards than can be rebuilt; scans name their objects"
+        : "%d segments have lost more shards than can be rebuilt; run a scan to list the affected objects"
             .formatted(segments);
   }
 
@@ -247,7 +246,7 @@ public final class HealthResource {
     long free = figure(figures, CATALOG_FREE, CATALOG_FREE_MIN);
     return free >= CATALOG_FREE_MIN
         ? null
-        : "its disk has only %d MB left, and without room it ends".formatted(free / 1_000_000);
+        : "The catalog disk has only %d MB left; the database stops when it is full".formatted(free / 1_000_000);
   }
 
   private static long figure(@Nullable MetricValues figures, String name, long unknown) {

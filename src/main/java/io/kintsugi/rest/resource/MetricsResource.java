@@ -20,7 +20,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 
-/// Figures, as JSON, CSV, or what Prometheus reads.
+/// REST endpoints that export metrics as JSON, CSV or Prometheus text.
 public final class MetricsResource {
   private static final String PROMETHEUS = "text/plain; version=0.0.4; charset=utf-8";
   private static final String CSV = "text/csv; charset=utf-8";
@@ -79,7 +79,7 @@ public final class MetricsResource {
         .put("metrics", metrics);
   }
 
-  /// A metric with labels appears once per set of them.
+  /// Returns the metric name qualified by its labels.
   private static String key(MetricValue metric) {
     if (metric.labels().isEmpty()) {
       return metric.name();
@@ -96,7 +96,7 @@ public final class MetricsResource {
     return body;
   }
 
-  /// A whole number is written as one.
+  /// Renders integral values without a decimal point.
   private static Number number(double value) {
     if (!Double.isFinite(value)) {
       return 0;
@@ -135,7 +135,7 @@ public final class MetricsResource {
             parts.map(found -> RestResponse.text(PROMETHEUS, scraped.text() + "\n" + text(found))));
   }
 
-  /// What a part complains of has no figure of its own.
+  /// Exports component health, which covers problems that have no dedicated metric.
   private static String text(List<ComponentHealth> parts) {
     var text =
         new StringBuilder(

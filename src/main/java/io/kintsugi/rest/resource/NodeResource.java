@@ -21,7 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/// This node: what runs on it, and how much it says.
+/// REST endpoints for this node's verticles, cache statistics and log levels.
 public final class NodeResource {
   private static final String FEATURE = "[a-z0-9]{1,32}";
 
@@ -113,7 +113,7 @@ public final class NodeResource {
     var levels = body.object("levels");
     if (levels == null) {
       if (!body.has("levels")) {
-        body.refuse("levels", "is missing; it is an object such as {\"scan\": \"debug\"}");
+        body.refuse("levels", "is missing; expected an object such as {\"scan\": \"debug\"}");
       }
       return Map.of();
     }

@@ -21,7 +21,7 @@ import java.time.format.DateTimeParseException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// The health of one origin: all of its figures, and an operator's word on it.
+/// REST handlers to read an origin's health details and to override its health manually.
 final class OriginHealthResource {
   private static final List<String> STATES = List.of("healthy", "unhealthy", "measured");
   private static final String MEASURED = "measured";
@@ -56,9 +56,9 @@ final class OriginHealthResource {
     }
     boolean measured = MEASURED.equals(state);
     if (measured && (until != null || forMillis != null)) {
-      fields.refuse(until == null ? "for" : "until", "means nothing with 'measured'");
+      fields.refuse(until == null ? "for" : "until", "cannot be combined with 'measured'");
     } else if (!measured && (until == null) == (forMillis == null)) {
-      fields.refuse("until", "one of 'until' and 'for' is needed");
+      fields.refuse("until", "exactly one of 'until' and 'for' is required");
     }
     if (measured) {
       return new ForceHealth(id, null, null);

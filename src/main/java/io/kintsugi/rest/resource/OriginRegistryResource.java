@@ -30,8 +30,8 @@ import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// Origins taken in, changed, drained and removed while the node runs. Credentials go in and never
-/// come out.
+/// REST endpoints to add, update, drain, rebalance and remove origins at runtime, and to configure
+/// the pool. Credentials are write-only.
 public final class OriginRegistryResource {
   private static final List<String> KINDS = List.of("local", "nfs", "smb", "s3", "sftp");
   private static final int PORT_MAX = 65_535;
@@ -69,7 +69,7 @@ public final class OriginRegistryResource {
                 .findFirst()
                 .orElseThrow(() ->
                     KintsugiException.of(
-                        FailureCode.NOT_FOUND, "there is no origin " + id, "what", "origin")));
+                        FailureCode.NOT_FOUND, "Origin " + id + " not found", "what", "origin")));
   }
 
   private Future<RestResponse> get(RestRequest asked) {
@@ -114,7 +114,7 @@ public final class OriginRegistryResource {
         .map(view -> RestResponse.data(PoolJsonMapper.of(view)));
   }
 
-  /// @param whole a setting that is there must say something
+  /// @param creating whether to reject empty settings
   private static OriginChange change(JsonFieldReader body, boolean whole) {
     return new OriginChange(
         settings(body, whole),

@@ -29,7 +29,7 @@ import io.vertx.core.json.JsonObject;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Origins: how each is, checked now, or replaced once blank.
+/// REST endpoints for origin status: listing, probing, replacement, outages and safe mode.
 public final class OriginResource {
   private final RuntimeEnvironment env;
   private final OriginHealthResource health;
@@ -109,7 +109,7 @@ public final class OriginResource {
     return one(id, null);
   }
 
-  /// @param braked why it still is, if that was looked into
+  /// @param safeModeReason overrides the reported reason if not null
   private Future<RestResponse> one(String id, @Nullable String braked) {
     return origins()
         .map(all ->
@@ -121,7 +121,7 @@ public final class OriginResource {
                         braked == null ? body(origin) : body(origin).put("braked", braked)))
                 .orElseThrow(() ->
                     KintsugiException.of(
-                        FailureCode.NOT_FOUND, "there is no origin " + id, "what", "origin")));
+                        FailureCode.NOT_FOUND, "Origin " + id + " not found", "what", "origin")));
   }
 
   private Future<RestResponse> check(RestRequest asked) {
@@ -135,7 +135,7 @@ public final class OriginResource {
                 : review(id, false).compose(moved -> one(id, moved.reason())));
   }
 
-  /// An operator vouches for a braked origin.
+  /// Forces an origin out of safe mode.
   private Future<RestResponse> release(RestRequest asked) {
     asked.nothing();
     var id = asked.part("id");

@@ -25,8 +25,8 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// Policies: read whole, changed field by field. What a GET answers can be changed and PUT back as
-/// it is.
+/// REST endpoints for the scan and heal policies. PUT changes only the fields it contains, and
+/// accepts the body that GET returns.
 public final class PolicyResource {
   private static final List<String> MAPPED =
       List.of("critical_buckets", "important_buckets", "standard_buckets");
@@ -93,22 +93,22 @@ public final class PolicyResource {
         rebuildAfter(body));
   }
 
-  /// As a duration, or in seconds; `never`, which is what no time at all means too.
+  /// Zero and `never` both disable the automatic rebuild.
   private static @Nullable Long rebuildAfter(JsonFieldReader body) {
     var millis = body.durationMillis(REBUILD_AFTER, NEVER, HealPolicy.NEVER);
     return seconds(body, REBUILD_AFTER, millis);
   }
 
-  /// A version in the body means what If-Match means.
+  /// A `version` field is equivalent to If-Match.
   private static @Nullable Long version(JsonFieldReader body, @Nullable Long ifMatch) {
     var version = body.whole("version", 1, Long.MAX_VALUE);
     if (version != null && ifMatch != null && !version.equals(ifMatch)) {
-      body.refuse("version", "is not the one in If-Match");
+      body.refuse("version", "does not match If-Match");
     }
     return ifMatch == null ? version : ifMatch;
   }
 
-  /// A duration as text, or in seconds, or both if they agree.
+  /// Reads `name` or `name_seconds` as milliseconds. If both are present, they must agree.
   private static @Nullable Long duration(JsonFieldReader body, String name) {
     return seconds(body, name, body.durationMillis(name));
   }
@@ -120,7 +120,7 @@ public final class PolicyResource {
     }
     long same = Math.round(seconds * MILLIS_PER_SECOND);
     if (millis != null && millis != same) {
-      body.refuse(name + "_seconds", "does not agree with " + name + "; give one of them");
+      body.refuse(name + "_seconds", "conflicts with " + name + "; specify only one");
     }
     return same;
   }

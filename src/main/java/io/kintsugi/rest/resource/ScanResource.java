@@ -30,7 +30,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Function;
 
-/// Scans: begun, watched, paused, called off.
+/// REST endpoints to start, inspect, pause, resume and cancel scans.
 public final class ScanResource {
   private static final int ISSUES_PER_PAGE = 1_000;
   private static final int SCANS_PER_PAGE = 100;
@@ -62,14 +62,14 @@ public final class ScanResource {
     var strategy = body.object("strategy");
     if (strategy == null) {
       if (!body.has("strategy")) {
-        body.refuse("strategy", "is missing; a whole scan is {\"type\": \"Full\"}");
+        body.refuse("strategy", "is missing; for a full scan use {\"type\": \"Full\"}");
       }
       return new StartScan("Full", null, List.of(), false, null, Priority.NORMAL);
     }
     var type = strategy.choice("type", ApiEnumValues.STRATEGIES);
     if (!strategy.has("type")) {
       strategy.refuse(
-          "type", "is missing; it is one of " + String.join(", ", ApiEnumValues.STRATEGIES));
+          "type", "is missing; expected one of " + String.join(", ", ApiEnumValues.STRATEGIES));
     }
     var mode = strategy.choice("mode", ApiEnumValues.SCAN_MODES);
     var scope = strategy.object("scope");
@@ -77,8 +77,7 @@ public final class ScanResource {
     var system = scope == null ? null : scope.flag("include_system_objects");
     var most = scope == null ? null : scope.whole("max_objects", 1, Long.MAX_VALUE);
     if (type != null && !type.equals("Full")) {
-      // Their own fields (since, sample_rate, targets) are the scanner's to refuse, with the
-      // reason.
+      // Let the scanner reject other strategies, rather than failing here on their specific fields.
       strategy.ignoreRest();
     }
     return new StartScan(

@@ -8,7 +8,7 @@ import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
 
-/// What needs no other part of the node: the description of the API and the front page.
+/// Serves the index page and the OpenAPI document.
 public final class StaticPageResource {
   private static final String OPENAPI = "openapi/openapi.json";
 
@@ -20,7 +20,6 @@ public final class StaticPageResource {
     this.version = version;
   }
 
-  /// Reads the description once, when the edge starts.
   public static Future<StaticPageResource> load(Vertx vertx, String version) {
     return vertx
         .fileSystem()

@@ -19,9 +19,9 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// Starting and stopping what scans and heals.
+/// REST endpoints to start and stop scanning and healing.
 public final class SystemResource {
-  /// Settings that the policies know by another name than this call.
+  /// Maps policy field names in validation errors to the names used in the start request.
   private static final Map<String, String> HERE =
       Map.of(
           "default_scan_mode", "scanner.default_scan_mode",

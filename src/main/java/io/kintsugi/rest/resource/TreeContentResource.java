@@ -31,7 +31,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// The bytes of files in federated buckets, in and out, and what has not reached all origins yet.
+/// REST endpoints to download, upload and delete files in federated buckets, and to list changes
+/// that have not reached every origin.
 public final class TreeContentResource {
   private static final List<String> DIGESTS =
       List.of("Content-MD5", "Content-Digest", "Repr-Digest");
@@ -39,7 +40,6 @@ public final class TreeContentResource {
   private static final int PARTIAL = 206;
   private static final int PAGE_MAX = 1000;
 
-  /// What a Range header asks for; all null: everything.
   private record Range(@Nullable Long first, @Nullable Long last, @Nullable Long suffixBytes) {
     static final Range ALL = new Range(null, null, null);
 
@@ -113,7 +113,7 @@ public final class TreeContentResource {
         });
   }
 
-  /// One range; whatever else is asked for is answered with everything, as HTTP allows.
+  /// Parses a single byte range. Any other header selects the whole file, as HTTP permits.
   private static Range range(@Nullable String header) {
     var match = header == null ? null : RANGE.matcher(header.strip());
     if (match == null || !match.matches()) {
@@ -148,7 +148,7 @@ public final class TreeContentResource {
     for (var digest : DIGESTS) {
       if (asked.header(digest) != null) {
         throw KintsugiException.of(
-            FailureCode.INVALID_REQUEST, digest + " is not checked here; S3 does", "what", digest);
+            FailureCode.INVALID_REQUEST, digest + " is not supported here; upload through S3 to verify checksums", "what", digest);
       }
     }
     var request = asked.body();
@@ -165,7 +165,7 @@ public final class TreeContentResource {
         .endOnFailure(false)
         .to(sink)
         .onFailure(cause ->
-            sink.abort(KintsugiException.of(FailureCode.CANCELLED, "the client went away")));
+            sink.abort(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected")));
     return stored.map(done -> {
       var body =
           TreeResource.body(done.entry())
@@ -182,7 +182,7 @@ public final class TreeContentResource {
     if (header == null || !header.matches("\\d{1,18}")) {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST,
-          "the header Content-Length must say how many bytes follow",
+          "A valid Content-Length header is required",
           "what",
           "content-length");
     }
@@ -219,7 +219,7 @@ public final class TreeContentResource {
             var what = outcome.failedWhat();
             throw new KintsugiException(
                 FailureCode.valueOf(code),
-                text == null ? key + " was not deleted" : text,
+                text == null ? "Cannot delete " + key : text,
                 what == null ? Map.of() : Map.of("what", what));
           }
           return RestResponse.data(

@@ -25,7 +25,8 @@ import java.util.Objects;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
-/// How the copies in federated buckets are cared for: verified, mended, kept equal.
+/// REST endpoints to start verifying a federated bucket and to report verification, healing and
+/// mirroring progress.
 public final class TreeMaintenanceResource {
   private static final String OFF = "off";
   private static final List<String> MIRRORS = List.of(Care.OFF, Care.HEAL, Care.EQUAL);
@@ -60,7 +61,7 @@ public final class TreeMaintenanceResource {
         .map(care -> RestResponse.data(body(name, care)));
   }
 
-  /// What is said of it where a tree is; null if nothing is.
+  /// Reads the maintenance fields of a tree definition. Returns null if none is present.
   static @Nullable Care wish(JsonFieldReader body, boolean writes) {
     var mirror = body.choice("mirror", MIRRORS);
     var every = body.durationMillis("verify", OFF, Care.NEVER);

@@ -29,8 +29,7 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// Federated buckets: trees over folders of several origins, and the files in them with all their
-/// copies.
+/// REST endpoints to manage federated buckets and to list their files and replicas.
 public final class TreeResource {
   private static final List<String> CONFLICTS = List.of("priority", "newest", "keep_both");
   private static final int PRIORITY_MAX = 1_000_000;
@@ -84,7 +83,7 @@ public final class TreeResource {
   private static PutTree wish(String name, JsonFieldReader body, @Nullable Long ifMatch) {
     var sources = new ArrayList<Source>();
     if (!body.has("sources")) {
-      body.refuse("sources", "is missing; each is an origin, and a path on it");
+      body.refuse("sources", "is missing; expected a list of {origin, path} objects");
     }
     for (var source : body.objects("sources")) {
       var priority = source.wholeInt("priority", 0, PRIORITY_MAX);

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// The REST endpoints, one class per resource.
 @NullMarked
 package io.kintsugi.rest.resource;
 

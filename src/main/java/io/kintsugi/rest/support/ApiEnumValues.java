@@ -6,7 +6,7 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// The words that requests may use.
+/// The allowed values of enumerated request fields.
 public final class ApiEnumValues {
   public static final List<String> STRATEGIES = List.of("Full", "Incremental", "Smart", "Targeted");
   public static final List<String> SCAN_MODES = List.of("Quick", "Normal", "Deep");

@@ -13,20 +13,18 @@ import java.util.Map;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
-/// The memory that all blocks on their way through this edge may hold together, since each is kept
-/// whole. Whoever finds no room waits a little before his body is read, first come first served,
-/// and is then sent away.
+/// Bounds the memory used by concurrent block requests, which buffer whole blocks. A request that
+/// does not fit waits briefly in FIFO order before its body is read, and is then rejected.
 public final class BlockMemoryLimiter {
   private static final Duration WAIT_MAX = Duration.ofSeconds(2);
   private static final int WAITING_MAX = 1_000;
 
-  /// As it grows and once more as it is read back; and what the block held before.
+  /// Covers buffer growth, the read-back and any previously stored content.
   private static final int COPIES_PUT = 4;
 
-  /// As it grows, and as it goes out.
+  /// Covers buffer growth and the response.
   private static final int COPIES_GOT = 3;
 
-  /// What is left of a request besides its block.
   private static final long LEAST_BYTES = 64 << 10;
 
   private static final long BUDGET_MIN = 64L << 20;
@@ -39,7 +37,6 @@ public final class BlockMemoryLimiter {
   private final Deque<Wish> waiting = new ArrayDeque<>();
   private long takenBytes;
 
-  /// A request, and what it costs.
   private final class Wish {
     private final RoutingContext context;
     private final long costBytes;
@@ -66,7 +63,6 @@ public final class BlockMemoryLimiter {
     }
   }
 
-  /// @param refusing answers a request for which there is no room
   public BlockMemoryLimiter(
       RuntimeEnvironment env,
       long budgetBytes,
@@ -80,7 +76,7 @@ public final class BlockMemoryLimiter {
     return Math.clamp(Runtime.getRuntime().maxMemory() / SHARE_OF_MEMORY, BUDGET_MIN, BUDGET_MAX);
   }
 
-  /// Lets a request on as soon as there is room for it.
+  /// Passes the request to the next handler once its memory is reserved.
   public void admit(RoutingContext context) {
     long cost = costBytes(context);
     if (cost == 0) {
@@ -149,10 +145,10 @@ public final class BlockMemoryLimiter {
         request.context,
         new KintsugiException(
             FailureCode.UNAVAILABLE,
-            "too many blocks are on their way; slow down",
+            "Too many concurrent block requests",
             Map.of(
                 "what", "slow-down",
                 "limit_bytes", Long.toString(budgetBytes),
-                "hint", "send fewer blocks at a time, or objects by S3, which are streamed")));
+                "hint", "Reduce concurrency, or use the S3 API, which streams objects")));
   }
 }

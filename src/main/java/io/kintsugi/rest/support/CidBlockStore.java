@@ -29,31 +29,26 @@ import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/// Blocks that are named by what they hold. Each is an object of a bucket of the system's own, so
-/// it is coded, scanned and healed like any other.
+/// Content-addressed block store. Each block is an object in a system bucket, keyed by its CID, so
+/// it is erasure-coded, scanned and healed like any other object.
 public final class CidBlockStore {
   private static final String BUCKET = ".blocks";
 
-  /// A block that is stored.
-  ///
-  /// @param created false if it was there already, and sound
+  /// @param created false if an intact block already existed
   public record Put(Cid cid, long sizeBytes, boolean created, List<String> backends) {}
 
-  /// A block as it is told.
-  ///
-  /// @param backends origins that hold shards of it, ascending
+  /// @param backends the sorted ids of the origins that store its shards
   public record Known(Cid cid, long sizeBytes, List<String> backends) {
     public Known {
       backends = List.copyOf(backends);
     }
   }
 
-  /// A block with its bytes, which are those that its name promises.
-  ///
-  /// @param copied when the copy was made that stands in for its shards; null: they were read
+  /// @param cachedAt when the block was cached if it was served from the offline cache, otherwise
+  ///     null
   public record Held(Known known, Buffer bytes, @Nullable Instant copied) {}
 
-  /// @param nextAfter what to begin behind for the next page; null if this was the last
+  /// @param nextAfter the start of the next page, or null on the last page
   public record Page(List<Known> blocks, @Nullable String nextAfter) {
     public Page {
       blocks = List.copyOf(blocks);
@@ -71,9 +66,8 @@ public final class CidBlockStore {
     return env.compute(() -> Cid.of(content));
   }
 
-  /// Stores a block unless it is there. What is there is read first: an answer means that the block
-  /// can be had, and a block that was lost is whole again once somebody puts it anew. A copy in a
-  /// cache is none that is stored.
+  /// Stores a block unless it can be read back from its shards. Idempotent; storing a lost or
+  /// corrupt block again repairs it. A copy in the offline cache does not count as stored.
   public Future<Put> put(Cid cid, Buffer bytes) {
     return get(cid)
         .map(held -> held.copied() == null ? Optional.of(held.known()) : Optional.<Known>empty())
@@ -92,7 +86,6 @@ public final class CidBlockStore {
     return new Put(known.cid(), known.sizeBytes(), created, known.backends());
   }
 
-  /// Not there, or not to be read: both are mended by writing it.
   private static boolean isReplaceable(KintsugiException failure) {
     return failure.is(FailureCode.NOT_FOUND)
         || failure.is(FailureCode.CORRUPT)
@@ -136,14 +129,14 @@ public final class CidBlockStore {
             sink.offer());
     var stored = env.bus().requestWithBody(sink, ObjectContract.PUT_OBJECT, request);
     if (bytes.length() > 0) {
-      // Whole, and so few that nothing is lost by not waiting for room.
+      // The block is small and already in memory, so backpressure would save nothing.
       sink.write(bytes);
     }
     sink.end();
     return stored;
   }
 
-  /// The block, read and held against its name.
+  /// Reads a block. Fails with NOT_FOUND, or with CORRUPT if the content does not match the CID.
   public Future<Held> get(Cid cid) {
     return find(cid)
         .compose(known ->
@@ -159,8 +152,8 @@ public final class CidBlockStore {
   private static KintsugiException notItself(Cid cid, Cid found) {
     return new KintsugiException(
         FailureCode.CORRUPT,
-        "what is stored as this block is another one",
-        Map.of("cid", cid.text(), "found", found.text(), "hint", "put the block again"));
+        "The stored content does not match the block's CID",
+        Map.of("cid", cid.text(), "found", found.text(), "hint", "Upload the block again"));
   }
 
   private Future<Held> read(Known known) {
@@ -185,7 +178,7 @@ public final class CidBlockStore {
     return whole.future();
   }
 
-  /// What is known of a block without reading it.
+  /// Returns a block's metadata without reading its content.
   public Future<Known> find(Cid cid) {
     return env.bus()
         .request(CatalogContract.FIND_OBJECT, new FindObject(BUCKET, cid.text(), null))
@@ -205,15 +198,15 @@ public final class CidBlockStore {
     return new Known(cid, entry.info().sizeBytes(), backends);
   }
 
-  /// Whether bucket or key is missing is no matter of clients.
+  /// Reports a missing system bucket or key as a missing block.
   private static Throwable absent(Cid cid, Throwable cause) {
     return KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
         ? KintsugiException.of(
-            FailureCode.NOT_FOUND, "there is no block " + cid.text(), "what", "block")
+            FailureCode.NOT_FOUND, "Block " + cid.text() + " not found", "what", "block")
         : cause;
   }
 
-  /// Whether there was such a block.
+  /// Deletes a block and returns whether it existed.
   public Future<Boolean> delete(Cid cid) {
     var key = new DeleteKey(cid.text(), null, WritePrecondition.NONE);
     return env.bus()
@@ -224,7 +217,7 @@ public final class CidBlockStore {
           return code == null
               ? Future.succeededFuture(told.existed())
               : Future.<Boolean>failedFuture(
-                  KintsugiException.of(FailureCode.valueOf(code), "the block was not deleted"));
+                  KintsugiException.of(FailureCode.valueOf(code), "Failed to delete the block"));
         })
         .recover(cause ->
             isNoBucket(cause) ? Future.succeededFuture(false) : Future.failedFuture(cause));
@@ -246,7 +239,7 @@ public final class CidBlockStore {
                 : Future.failedFuture(cause));
   }
 
-  /// Nothing if it was deleted since it was listed.
+  /// Returns empty if the block was deleted after it was listed.
   private Future<Optional<Known>> known(String key) {
     return find(Cid.parse(key))
         .map(Optional::of)

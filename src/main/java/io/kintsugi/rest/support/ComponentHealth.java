@@ -10,10 +10,10 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// How one part of the node is, in the words of both health calls.
+/// The health of one node component, as reported by the two health endpoints.
 ///
-/// @param status for /status/health
-/// @param condition for /api/v1/health
+/// @param status the value for `/status/health`
+/// @param condition the value for `/api/v1/health`
 @Pure
 public record ComponentHealth(
     String name,
@@ -23,7 +23,7 @@ public record ComponentHealth(
     @Nullable String errorMessage) {
   private static final String STOPPED = "Stopped";
 
-  /// Worst last.
+  /// Ordered from best to worst.
   public enum Condition {
     HEALTHY("healthy"),
     UNKNOWN("unknown"),
@@ -41,7 +41,8 @@ public record ComponentHealth(
     }
   }
 
-  /// A part that told of itself. Data is served without it, so its failure only degrades.
+  /// Converts the status of a background subsystem. Its failure only degrades the node, because
+  /// data can still be served.
   public static ComponentHealth of(String name, SubsystemStatus subsystem) {
     boolean failed = subsystem.status().equals("Failed");
     boolean complains =
@@ -54,14 +55,12 @@ public record ComponentHealth(
         subsystem.errorMessage());
   }
 
-  /// Somebody wished that it does nothing, and nothing else is wrong.
+  /// Returns whether the component was stopped by an operator and reports no error.
   public boolean isStopped() {
     return status.equals(STOPPED) && errorMessage == null;
   }
 
-  /// The same part with something that a person should know of.
-  ///
-  /// @param more null: nothing
+  /// Appends a warning, if not null, and marks a healthy component as degraded.
   public ComponentHealth complaining(@Nullable String more) {
     if (more == null) {
       return this;
@@ -74,22 +73,20 @@ public record ComponentHealth(
         errorMessage == null ? more : errorMessage + "; " + more);
   }
 
-  /// The same part, if nothing is read or written while it has failed.
+  /// Escalates a failure to unhealthy, for components that reads and writes depend on.
   public ComponentHealth vital() {
     return condition == Condition.DEGRADED && status.equals("Failed")
         ? new ComponentHealth(name, status, Condition.UNHEALTHY, lastCheck, errorMessage)
         : this;
   }
 
-  /// A part that did not tell.
-  ///
-  /// @param vital without it no data is served
+  /// @param critical whether reads and writes depend on the component
   public static ComponentHealth silent(
       String name, KintsugiException failure, boolean vital, Instant now) {
     var message =
         failure.is(FailureCode.TIMEOUT) || failure.is(FailureCode.UNAVAILABLE)
-            ? "does not answer"
-            : "answers with an error (" + failure.code() + ")";
+            ? "not responding"
+            : "status request failed (" + failure.code() + ")";
     return new ComponentHealth(
         name, "Failed", vital ? Condition.UNHEALTHY : Condition.UNKNOWN, now, message);
   }
@@ -98,7 +95,7 @@ public record ComponentHealth(
     return new ComponentHealth("catalog", "Running", Condition.HEALTHY, now, null);
   }
 
-  /// All origins as one part: failed once none of them is usable.
+  /// Summarizes the shard origins as one component, which is unhealthy if none is usable.
   public static ComponentHealth origins(List<OriginState> origins, Instant now) {
     var bad =
         origins.stream()
@@ -110,7 +107,7 @@ public record ComponentHealth(
       return new ComponentHealth("origins", "Running", Condition.HEALTHY, now, null);
     }
     if (origins.isEmpty()) {
-      return new ComponentHealth("origins", "Failed", Condition.UNHEALTHY, now, "there are none");
+      return new ComponentHealth("origins", "Failed", Condition.UNHEALTHY, now, "no origins are registered");
     }
     boolean all = origins.stream().noneMatch(ComponentHealth::isUsable);
     return new ComponentHealth(
@@ -121,10 +118,9 @@ public record ComponentHealth(
         bad.size() + " of " + origins.size() + ": " + String.join("; ", bad));
   }
 
-  /// The same part with origins for plain files beside: what lies on others is there without them,
-  /// so that they only degrade it.
+  /// Adds the problems of file origins, which can at most degrade the component.
   ///
-  /// @param files null: nobody told of them
+  /// @param files null if their state is unknown
   public ComponentHealth with(@Nullable Origins files) {
     if (files == null) {
       return this;
@@ -138,7 +134,7 @@ public record ComponentHealth(
     if (bad.isEmpty()) {
       return this;
     }
-    var said = bad.size() + " of " + files.origins().size() + " for files: ";
+    var said = bad.size() + " of " + files.origins().size() + " file origins: ";
     var before = errorMessage == null ? "" : errorMessage + "; ";
     boolean well = condition == Condition.HEALTHY;
     return new ComponentHealth(

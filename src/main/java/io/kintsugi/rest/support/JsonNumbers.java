@@ -3,10 +3,10 @@ package io.kintsugi.rest.support;
 import io.kintsugi.core.Pure;
 import java.util.List;
 
-/// Numbers as bodies show them.
+/// Number conversions for REST responses.
 @Pure
 public final class JsonNumbers {
-  /// As the counts of [io.kintsugi.contract.catalog.CatalogScanContract.Issues] are ordered.
+  /// In the order of a scan's issue counts by severity.
   public static final List<String> SEVERITIES = List.of("low", "medium", "high", "critical");
 
   private static final double HUNDREDTHS = 100;
@@ -18,7 +18,7 @@ public final class JsonNumbers {
     return millis / MILLIS_PER_SECOND;
   }
 
-  /// To hundredths, rounded down so that nothing is called complete early; JSON has no NaN.
+  /// Rounds down to two decimals, so progress never shows 100 early. Non-finite values become 0.
   public static double rounded(double value) {
     return Double.isFinite(value) ? Math.floor(value * HUNDREDTHS) / HUNDREDTHS : 0;
   }

@@ -14,8 +14,7 @@ import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.TreeMap;
 
-/// Origins and their pool as bodies show them: of a backend and of the pool in the words of those
-/// who know them as such (capacity, used, cost_per_gb, size_threshold, ...).
+/// Converts origins, the pool and their statistics to REST response bodies.
 public final class PoolJsonMapper {
   public static final int COUNT_MAX = 1000;
 
@@ -79,7 +78,7 @@ public final class PoolJsonMapper {
         .put("healthy", isHealthy(view.state()));
   }
 
-  /// As configured, or else as measured.
+  /// Returns the configured capacity in bytes, or the measured one if none is configured.
   private static long capacity(OriginView view) {
     long configured = view.definition().capacityBytes();
     return configured > 0 ? configured : view.state().totalBytes();
@@ -141,7 +140,7 @@ public final class PoolJsonMapper {
     double cost = 0;
     double latency = 0;
     for (var view : pool.origins()) {
-      // Some servers do not tell.
+      // Some backends do not report a capacity.
       capacity += capacity(view) == Long.MAX_VALUE ? 0 : capacity(view);
       used += view.usage().usedBytes();
       reads += view.work().reads();

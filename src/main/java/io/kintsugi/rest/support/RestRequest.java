@@ -14,7 +14,7 @@ import java.util.Map;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// One request, as a call sees it.
+/// Gives a route handler validated access to the path, query and body of an HTTP request.
 public final class RestRequest {
   private final RoutingContext context;
   private final Map<String, String> subject = new LinkedHashMap<>();
@@ -23,31 +23,29 @@ public final class RestRequest {
     this.context = context;
   }
 
-  /// Names what the request is about, for the log: a `task`, `bucket` or `object`.
+  /// Adds a `task`, `bucket` or `object` field to the line logged if the request fails.
   public void about(String field, String value) {
     subject.put(field, value);
   }
 
-  /// What it is known to be about so far.
   public Map<String, String> subject() {
     return subject;
   }
 
-  /// The task whose id stands in the path.
+  /// Returns the `id` path parameter and adds it to the log context.
   public String task() {
     var id = part("id");
     about("task", id);
     return id;
   }
 
-  /// The bucket whose name stands in the path.
+  /// Returns the `name` path parameter and adds it to the log context.
   public String bucket() {
     var name = part("name");
     about("bucket", name);
     return name;
   }
 
-  /// A part of the path.
   public String part(String name) {
     var value = context.pathParam(name);
     return value == null ? "" : value;
@@ -65,35 +63,33 @@ public final class RestRequest {
     return QueryParameterReader.read(context.queryParams(), reader);
   }
 
-  /// Refuses any parameter.
   public void noQuery() {
     QueryParameterReader.none(context.queryParams());
   }
 
-  /// Reads the body, and refuses any parameter.
+  /// Parses the JSON body. Rejects query parameters.
   public <T> T body(Function<JsonFieldReader, T> reader) {
     noQuery();
     return JsonFieldReader.read(json(), reader);
   }
 
-  /// Refuses any parameter and any field.
+  /// Rejects query parameters and body fields.
   public void nothing() {
     body(_ -> true);
   }
 
-  /// The body as it is; refuses any parameter.
+  /// Returns the raw body. Rejects query parameters.
   public Buffer bytes() {
     noQuery();
     var buffer = context.body().buffer();
     return buffer == null ? Buffer.buffer() : buffer;
   }
 
-  /// The body as it comes; to be called before anything else can happen.
+  /// Returns the paused body stream. Must be called before the handler yields to the event loop.
   public HttpServerRequest body() {
     return context.request().pause();
   }
 
-  /// Whether only the headers of the answer are wanted.
   public boolean isHead() {
     return context.request().method().equals(HttpMethod.HEAD);
   }

@@ -6,7 +6,7 @@ import io.vertx.core.json.JsonObject;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// What a call is answered with.
+/// The result of a route handler, by kind of body.
 public sealed interface RestResponse {
   int OK = 200;
   int CREATED = 201;
@@ -14,20 +14,19 @@ public sealed interface RestResponse {
 
   int status();
 
-  /// Goes into the envelope.
+  /// JSON wrapped in the success envelope.
   record Data(int status, JsonObject data, Map<String, String> headers) implements RestResponse {
     public Data {
       headers = Map.copyOf(headers);
     }
   }
 
-  /// A body as it is.
+  /// JSON without the envelope.
   record Bare(int status, JsonObject body) implements RestResponse {}
 
-  /// Anything but JSON.
   record Text(int status, String contentType, String text) implements RestResponse {}
 
-  /// Bytes as they are; null where only their headers are wanted.
+  /// Buffered binary content; `bytes` is null for a HEAD request.
   record Bytes(int status, @Nullable Buffer bytes, Map<String, String> headers)
       implements RestResponse {
     public Bytes {
@@ -35,7 +34,7 @@ public sealed interface RestResponse {
     }
   }
 
-  /// Bytes as they come. `Content-Length` stands in the headers.
+  /// Streamed binary content. The headers must include `Content-Length`.
   record Stream(int status, ByteStreamSource bytes, Map<String, String> headers)
       implements RestResponse {
     public Stream {

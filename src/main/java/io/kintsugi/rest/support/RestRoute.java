@@ -4,23 +4,21 @@ import io.kintsugi.web.JsonBodyParser;
 import io.vertx.core.Future;
 import java.util.function.Function;
 
-/// One call of the API.
+/// Binds an HTTP method and path to a handler. All routes of one path must have the same access
+/// level and body type.
 ///
-/// @param path with parts as `{name}`
-/// @param access who may call it
-/// @param takes what its body is
+/// @param path may contain `{name}` parameters
 public record RestRoute(
     String method,
     String path,
     Access access,
     Takes takes,
     Function<RestRequest, Future<RestResponse>> response) {
-  /// What the body of a request is.
   public enum Takes {
     JSON(JsonBodyParser.LIMIT_BYTES),
-    /// Bytes of any kind, all in memory before the call is answered.
+    /// Binary content, buffered before the handler runs.
     BYTES(4L << 20),
-    /// Bytes of any kind and number, as they come.
+    /// Binary content of any size, streamed to the handler.
     STREAM(Long.MAX_VALUE);
 
     private final long limitBytes;
@@ -34,11 +32,10 @@ public record RestRoute(
     }
   }
 
-  /// Who may call while there are no tokens.
   public enum Access {
-    /// Anybody who reaches the port: it tells nothing but a status.
+    /// Any client. Only for endpoints that reveal nothing but a status.
     ANYBODY,
-    /// Programs on this machine and pages of this node.
+    /// Local programs and pages served by this node.
     LOCAL
   }
 
@@ -67,17 +64,15 @@ public record RestRoute(
     return new RestRoute(method, path, Access.ANYBODY, takes, response);
   }
 
-  /// All calls of one path take the same.
   public RestRoute takingBytes() {
     return new RestRoute(method, path, access, Takes.BYTES, response);
   }
 
-  /// All calls of one path take the same.
   public RestRoute takingStream() {
     return new RestRoute(method, path, access, Takes.STREAM, response);
   }
 
-  /// The path as the router wants it.
+  /// Returns the path in Vert.x router syntax.
   public String pattern() {
     return path.replaceAll("\\{(\\w+)}", ":$1");
   }

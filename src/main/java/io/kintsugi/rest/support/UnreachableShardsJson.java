@@ -6,7 +6,8 @@ import io.vertx.core.json.JsonObject;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What nobody could look at, as bodies show it, so that it cannot be taken for healthy.
+/// Adds unreachable origins and a warning to scan and durability responses, so that unchecked
+/// shards are not mistaken for healthy ones.
 public final class UnreachableShardsJson {
   private UnreachableShardsJson() {}
 
@@ -19,7 +20,7 @@ public final class UnreachableShardsJson {
             "warning",
             shards == 0
                 ? null
-                : "%d shards could not be judged%s; whether they are sound is unknown"
+                : "%d shards could not be checked%s; their integrity is unknown"
                     .formatted(
                         shards, origins.isEmpty() ? "" : " on " + String.join(", ", origins)));
   }
@@ -31,7 +32,7 @@ public final class UnreachableShardsJson {
             "warning",
             origins.isEmpty()
                 ? null
-                : "no answer from %s; whether the shards there are sound is unknown"
+                : "Cannot reach %s; the integrity of the shards there is unknown"
                     .formatted(String.join(", ", origins)));
   }
 

@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// Versions of things as entity tags.
+/// Maps resource versions to ETag and If-Match headers for optimistic concurrency control.
 public final class VersionEtags {
   private static final Pattern TAG = Pattern.compile("(?:W/)?\"?(\\d{1,18})\"?");
 
@@ -16,7 +16,7 @@ public final class VersionEtags {
     return Map.of("ETag", "\"" + version + "\"");
   }
 
-  /// The version the caller saw; null for any.
+  /// Returns the expected version, or null if the header is absent or `*`.
   public static @Nullable Long ifMatch(RestRequest asked) throws KintsugiException {
     var header = asked.header("If-Match");
     if (header == null || header.strip().equals("*")) {
@@ -28,10 +28,9 @@ public final class VersionEtags {
     }
     throw KintsugiException.of(
         FailureCode.PRECONDITION_FAILED,
-        "If-Match must be one ETag as this API gave it, such as \"3\"");
+        "If-Match must be a single ETag returned by this API, such as \"3\"");
   }
 
-  /// True if the caller wants the thing to be there already.
   public static boolean mustExist(RestRequest asked) {
     return asked.header("If-Match") != null;
   }

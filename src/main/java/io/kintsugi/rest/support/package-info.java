@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Request, response and route types, and helpers shared by the REST resources.
 @NullMarked
 package io.kintsugi.rest.support;
 

@@ -7,13 +7,13 @@ import io.kintsugi.s3.protocol.S3RequestHead;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
-/// A request whose signature holds.
+/// A request with a valid signature.
 ///
-/// @param head with the headers that a presigned URL carried in its query
-/// @param signer of the chunks of its body, if they are signed
+/// @param head includes the headers that a presigned URL carried in its query
+/// @param signer computes the expected chunk signatures, or null if chunks are not signed
 public record AuthenticatedRequest(
     S3RequestHead head, PayloadSigningMode payload, @Nullable ChunkSigner signer) {
-  /// Lets a request in, or says why not. Nothing of its body has been read by then.
+  /// Verifies the signature without reading the body. Throws [S3GatewayException] if it is invalid.
   public static AuthenticatedRequest of(
       S3RequestHead head, S3Credentials credentials, String region, Instant now) {
     var signature = SigV4Signature.parse(head);

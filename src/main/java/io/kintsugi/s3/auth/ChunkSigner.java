@@ -3,8 +3,8 @@ package io.kintsugi.s3.auth;
 import io.kintsugi.core.Pure;
 import io.kintsugi.s3.protocol.Digests;
 
-/// What signs the chunks of one body: each signature is chained to the one before, the first to the
-/// signature of the request.
+/// Computes the SigV4 signatures of an `aws-chunked` body. Each signature is chained to the
+/// previous one, starting from the request signature.
 @Pure
 public final class ChunkSigner {
   private final byte[] signingKey;

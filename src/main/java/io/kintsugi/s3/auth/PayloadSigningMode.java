@@ -6,10 +6,10 @@ import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import org.jspecify.annotations.Nullable;
 
-/// How a request says its body is protected: the forms of `x-amz-content-sha256`.
+/// How the request body is signed, as declared by `x-amz-content-sha256`.
 @Pure
 public sealed interface PayloadSigningMode {
-  /// The text as it stands in the canonical request.
+  /// Returns the value used in the canonical request.
   String text();
 
   record Hashed(String sha256Hex) implements PayloadSigningMode {
@@ -63,7 +63,7 @@ public sealed interface PayloadSigningMode {
         }
         throw text.startsWith("STREAMING-")
             ? S3GatewayException.of(
-                S3ErrorCode.NOT_IMPLEMENTED, "This form of body is not implemented.")
+                S3ErrorCode.NOT_IMPLEMENTED, "This streaming payload format is not implemented.")
             : S3GatewayException.of(
                 S3ErrorCode.INVALID_ARGUMENT,
                 "x-amz-content-sha256 must be UNSIGNED-PAYLOAD, a STREAMING- form, or a valid"
@@ -72,7 +72,7 @@ public sealed interface PayloadSigningMode {
     };
   }
 
-  /// How many bytes of payload a request announces, or null if it does not say.
+  /// Returns the declared payload length, or null if the request declares none.
   static @Nullable Long lengthBytes(S3RequestHead head, PayloadSigningMode payload) {
     var decoded = head.header("x-amz-decoded-content-length");
     if (payload instanceof Streaming || head.header("content-length") == null) {
@@ -87,7 +87,7 @@ public sealed interface PayloadSigningMode {
     }
     if (text.isEmpty() || text.length() > 18 || !text.chars().allMatch(Character::isDigit)) {
       throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ARGUMENT, "A length must be a number that is not negative.");
+          S3ErrorCode.INVALID_ARGUMENT, "The length must be a non-negative integer.");
     }
     return Long.parseLong(text);
   }

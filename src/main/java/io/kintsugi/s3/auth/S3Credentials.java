@@ -4,9 +4,9 @@ import io.kintsugi.s3.protocol.Digests;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/// The key pair that callers sign with. It never shows its secret.
+/// The gateway's access key and secret, with a cache of derived signing keys. The secret is never
+/// exposed.
 public final class S3Credentials {
-  /// Far more than the days and regions of honest callers.
   private static final int CACHE_MAX = 64;
 
   private final String accessKey;
@@ -28,7 +28,6 @@ public final class S3Credentials {
     return accessKey;
   }
 
-  /// The key that signs requests of one day for one region.
   byte[] signingKey(String date, String region) {
     return signingKeys.computeIfAbsent(date + "/" + region, _ -> derive(secret, date, region));
   }

@@ -22,12 +22,12 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// What a request says of its signature (AWS Signature Version 4), in its Authorization header or
-/// in its query, and what it must be.
+/// Parses and verifies an AWS Signature Version 4 from the `Authorization` header or a presigned
+/// URL.
 ///
 /// @param scope `<date>/<region>/s3/aws4_request`
-/// @param stamp the time of signing as it stands in the string to sign
-/// @param expiresSeconds how long a presigned URL holds; 0 for a header
+/// @param timestamp the signing time as it appears in the string to sign
+/// @param expiresSeconds the lifetime of a presigned URL, or 0 for header authentication
 @Pure
 public record SigV4Signature(
     String accessKey,
@@ -46,8 +46,8 @@ public record SigV4Signature(
   private static final DateTimeFormatter STAMP =
       DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT);
 
-  /// Headers that clients rightly leave unsigned although their name begins like the others: the
-  /// digest is part of what is signed in any case, the agent means nothing.
+  /// The `x-amz-` headers that may be unsigned. The signature already covers the payload hash and
+  /// the date, and the user agent has no effect.
   private static final Set<String> FREE_HEADERS =
       Set.of("x-amz-content-sha256", "x-amz-user-agent", "x-amz-date");
 
@@ -75,7 +75,7 @@ public record SigV4Signature(
       return fromQuery(head);
     }
     if (authorization == null) {
-      // Version 2, which some clients still take for presigned URLs unless they are told not to.
+      // Some clients still default to Signature Version 2 for presigned URLs.
       throw head.has("AWSAccessKeyId")
           ? unsupported()
           : S3GatewayException.of(S3ErrorCode.ACCESS_DENIED);
@@ -102,7 +102,7 @@ public record SigV4Signature(
       }
     }
     if (credential == null || signedHeaders == null || signature == null) {
-      throw malformed(false, "it needs Credential, SignedHeaders and Signature");
+      throw malformed(false, "Credential, SignedHeaders and Signature are required");
     }
     return of(head, credential, signedHeaders, signature, stampOf(head), 0);
   }
@@ -132,8 +132,7 @@ public record SigV4Signature(
         || expires == null) {
       throw malformed(
           true,
-          "it needs X-Amz-Algorithm, X-Amz-Credential, X-Amz-Signature, X-Amz-Date,"
-              + " X-Amz-SignedHeaders and X-Amz-Expires");
+          "X-Amz-Algorithm, X-Amz-Credential, X-Amz-Signature, X-Amz-Date, X-Amz-SignedHeaders and X-Amz-Expires are required");
     }
     return of(head, credential, signedHeaders, signature, stamp, expiresSeconds(expires));
   }
@@ -164,7 +163,7 @@ public record SigV4Signature(
       throw malformed(presigned, "the credential must end in <date>/<region>/s3/aws4_request");
     }
     if (!parts[n - 2].equals("s3")) {
-      throw malformed(presigned, "incorrect service in the credential; this is s3");
+      throw malformed(presigned, "the service in the credential must be s3");
     }
     var names = new ArrayList<String>();
     for (var name : signedHeaders.split(";", -1)) {
@@ -188,7 +187,7 @@ public record SigV4Signature(
 
   private void checkFields(S3RequestHead head) {
     if (!stamp.startsWith(date)) {
-      throw malformed(presigned, "the date of the credential is not that of the request");
+      throw malformed(presigned, "the credential date does not match the request date");
     }
     if (!signedHeaders.contains("host")) {
       throw malformed(presigned, "the host header must be signed");
@@ -214,7 +213,7 @@ public record SigV4Signature(
     return S3GatewayException.of(code, code.sentence() + " Reason: " + why + ".");
   }
 
-  /// The region that a client signed for must be ours; the answer tells it which one that is.
+  /// Rejects other regions. The error names the expected one so that clients can retry.
   void checkRegion(String ours) {
     if (!region.equals(ours)) {
       var code =
@@ -256,7 +255,7 @@ public record SigV4Signature(
     var request = canonicalRequest(head, payload);
     var expected = sign(signingKey, stringToSign(request));
     if (!Digests.same(expected, signature)) {
-      // What S3 tells too: the caller can compare it with what it signed itself.
+      // Like S3, return the canonical request to help clients debug their signing.
       throw new S3GatewayException(
           S3ErrorCode.SIGNATURE_DOES_NOT_MATCH,
           S3ErrorCode.SIGNATURE_DOES_NOT_MATCH.sentence(),
@@ -321,7 +320,7 @@ public record SigV4Signature(
     return STAMP.format(date.atOffset(ZoneOffset.UTC));
   }
 
-  /// A date of an HTTP header, or null if there is none or it cannot be read.
+  /// Returns null if the date is missing or malformed.
   public static @Nullable Instant httpDate(@Nullable String text) {
     if (text == null) {
       return null;

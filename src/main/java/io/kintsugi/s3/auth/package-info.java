@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Request authentication with AWS Signature Version 4.
 @NullMarked
 package io.kintsugi.s3.auth;
 

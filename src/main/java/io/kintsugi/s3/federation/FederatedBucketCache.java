@@ -14,8 +14,8 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Which buckets are federated, as far as was heard: what a request is about decides who answers.
-/// No other bucket bears the name of one, so whoever hears late refuses, and never mistakes.
+/// Caches the names of federated buckets for request routing. Regular and federated buckets share
+/// one namespace, so a stale cache can fail a request but never route it to the wrong data.
 public final class FederatedBucketCache {
   private static final Logger LOG = LoggerFactory.getLogger(FederatedBucketCache.class);
   private static final Duration RELOAD = Duration.ofSeconds(5);
@@ -30,7 +30,7 @@ public final class FederatedBucketCache {
     load();
   }
 
-  /// Done when those that there are now are known; a node may have nobody who knows of any.
+  /// Reloads the names. Never fails, because federation may not be deployed on this node.
   public Future<Void> load() {
     return env.bus()
         .request(TreeContract.LIST_TREES, new ListTrees())
@@ -39,7 +39,7 @@ public final class FederatedBucketCache {
           return (Void) null;
         })
         .recover(cause -> {
-          LOG.debug("federated buckets not read: {}", KintsugiException.from(cause).text());
+          LOG.debug("Failed to list federated buckets error={}", KintsugiException.from(cause).text());
           return Future.succeededFuture();
         });
   }
@@ -48,7 +48,7 @@ public final class FederatedBucketCache {
     return names.containsKey(bucket);
   }
 
-  /// Each with the time of its making.
+  /// Returns a mutable copy, sorted by bucket name.
   public Map<String, Instant> all() {
     return new TreeMap<>(names);
   }

@@ -26,8 +26,7 @@ import java.time.Instant;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
-/// Copies of which one end at least is a federated bucket: the bytes are read here and written
-/// again.
+/// Handles copies from or to a federated bucket by streaming the data through the gateway.
 public final class TreeCopyHandlers {
   private static final String SOURCE_CONDITIONS = "x-amz-copy-source-";
 
@@ -77,7 +76,7 @@ public final class TreeCopyHandlers {
                 .put("ETag", ObjectHeaders.quoted(done.etag()))));
   }
 
-  /// Only its metadata would be other, and a file has none.
+  /// A self-copy would only change metadata, which files do not have, so nothing is written.
   private Future<Copied> itself(S3RequestContext requested, S3Operation.CopyObject copy) {
     TreeWriteHandlers.tellUnkept(requested);
     return new TreeObjectSource(env)
@@ -119,7 +118,7 @@ public final class TreeCopyHandlers {
         });
   }
 
-  /// A part of an upload, of which the bytes come out of another object or file.
+  /// Copies from an object or file to a part of the upload stored under `bucket` and `key`.
   public Future<Void> part(
       S3RequestContext requested, S3Operation.UploadPartCopy copy, String bucket, String key) {
     var head = requested.head();
@@ -192,7 +191,7 @@ public final class TreeCopyHandlers {
                         copied,
                         () -> {
                           sink.abort(
-                              KintsugiException.of(FailureCode.CANCELLED, "the client went away"));
+                              KintsugiException.of(FailureCode.CANCELLED, "The client disconnected"));
                           env.bus().publish(ObjectContract.PUT_FORSAKEN, forsaken);
                         });
                 return copied;
@@ -201,7 +200,7 @@ public final class TreeCopyHandlers {
         .onFailure(cause -> bytes.cancel(KintsugiException.from(cause)));
   }
 
-  /// Gives bytes on; what fails on the way leaves nothing at its end.
+  /// Pipes a stream into a write. A source failure aborts the write, so that nothing is stored.
   <T> Future<T> piped(
       ByteStreamSource from, java.util.function.Function<ByteStreamSink, Future<T>> store) {
     var sink = env.streams().offer();

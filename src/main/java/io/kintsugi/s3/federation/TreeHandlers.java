@@ -20,8 +20,8 @@ import io.vertx.core.Future;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Federated buckets as S3 clients see them: without versions or tags, and written to only where
-/// their trees say so.
+/// Routes S3 operations on federated buckets. These buckets have no versions or tags, and are
+/// read-only unless their tree allows writes.
 public final class TreeHandlers {
   private final RuntimeEnvironment env;
   private final String region;
@@ -72,7 +72,7 @@ public final class TreeHandlers {
       case S3Operation.ListObjectVersions _, S3Operation.ListUploads _ ->
           throw S3GatewayException.of(
               S3ErrorCode.NOT_IMPLEMENTED,
-              "A federated bucket lists neither versions nor uploads.");
+              "Federated buckets do not support listing versions or uploads.");
       case S3Operation.PutObject put -> stores.put(requested, put);
       case S3Operation.CopyObject copy -> copies.object(requested, copy);
       case S3Operation.DeleteObject delete -> stores.delete(requested, delete);
@@ -89,7 +89,7 @@ public final class TreeHandlers {
       default ->
           throw S3GatewayException.of(
               S3ErrorCode.ACCESS_DENIED,
-              "This bucket shows files of several origins; that cannot be done to it.");
+              "This operation is not supported on federated buckets.");
     };
   }
 
@@ -97,14 +97,14 @@ public final class TreeHandlers {
     return env.bus().request(TreeContract.GET_TREE, new GetTree(bucket));
   }
 
-  /// Told before a part is sent.
+  /// Rejects an upload to a read-only tree before the client sends any part.
   private Future<Tree> writable(String bucket) {
     return find(bucket)
         .map(tree -> {
           if (!tree.writes()) {
             throw S3GatewayException.of(
                 S3ErrorCode.ACCESS_DENIED,
-                "This bucket shows files of several origins and is read-only.");
+                "This federated bucket is read-only.");
           }
           return tree;
         });

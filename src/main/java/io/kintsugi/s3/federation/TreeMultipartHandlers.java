@@ -30,15 +30,15 @@ import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Multipart uploads to federated buckets. Their parts are kept as shards in a bucket of the
-/// system's own, as durable as any object; completed, they are written to the tree as one file, and
-/// forgotten.
+/// Handles multipart uploads to federated buckets. Parts are staged as regular shards in an
+/// internal bucket. On completion, the staged object is written to the tree as one file and
+/// deleted.
 public final class TreeMultipartHandlers {
   private static final Logger LOG = LoggerFactory.getLogger(TreeMultipartHandlers.class);
   private static final String BUCKET = ".trees";
   private static final Duration SWEEP = Duration.ofHours(1);
 
-  /// Whoever has not completed anew by then has gone away.
+  /// How long a client can retry a failed completion.
   private static final Duration KEPT = Duration.ofDays(2);
 
   private final RuntimeEnvironment env;
@@ -64,7 +64,6 @@ public final class TreeMultipartHandlers {
     env.every(SWEEP, this::sweep);
   }
 
-  /// Under which key the parts are kept.
   private static String kept(String bucket, String key) {
     return S3NameValidator.key(bucket + "/" + key);
   }
@@ -120,7 +119,7 @@ public final class TreeMultipartHandlers {
     return uploads.parts(requested, list, BUCKET, kept(list.bucket(), list.key()));
   }
 
-  /// If it fails, the parts stay, and completing again goes on.
+  /// Completes the upload. After a failure the staged data remains, so the client can retry.
   Future<Void> complete(S3RequestContext requested, S3Operation.CompleteUpload complete) {
     var condition = ReadPreconditions.ofTarget(requested.head());
     var kept = kept(complete.bucket(), complete.key());
@@ -165,7 +164,7 @@ public final class TreeMultipartHandlers {
                     : cause))
         .compose(reading -> {
           if (!reading.versionId().equals(whole.versionId())) {
-            // Another upload to the same key was completed meanwhile.
+            // Another upload to the same key completed concurrently.
             return Future.failedFuture(S3GatewayException.of(S3ErrorCode.OPERATION_ABORTED));
           }
           return copies.piped(
@@ -185,10 +184,10 @@ public final class TreeMultipartHandlers {
                 BUCKET, List.of(new DeleteKey(kept, null, new WritePrecondition(etag, null)))))
         .onFailure(cause ->
             LOG.warn(
-                "parts of {} not removed yet: {}", kept, KintsugiException.from(cause).text()));
+                "Failed to delete staged upload key={} error={}", kept, KintsugiException.from(cause).text()));
   }
 
-  /// Uploads that were put together and never written to their tree.
+  /// Deletes staged objects that were assembled but never written to their tree.
   private void sweep() {
     var before = env.clock().instant().minus(KEPT);
     env.bus()
@@ -199,6 +198,6 @@ public final class TreeMultipartHandlers {
                 .forEach(object -> forget(object.key(), object.etag())))
         .onFailure(cause ->
             LOG.debug(
-                "uploads left behind not looked for: {}", KintsugiException.from(cause).text()));
+                "Failed to list staged uploads error={}", KintsugiException.from(cause).text()));
   }
 }

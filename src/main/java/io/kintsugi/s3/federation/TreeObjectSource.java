@@ -21,15 +21,14 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Files of a federated bucket, as objects. Their ETags stand for their versions.
+/// Presents the files of a federated bucket as objects. The ETag serves as the version id.
 record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
-  /// Whether every origin of the bucket has told what it has.
+  /// Indicates whether all origins of the bucket responded.
   static final String COMPLETE = "x-kintsugi-complete";
 
-  /// Nobody can tell how it is now: when it was last seen so.
+  /// The time of the last known state, when the current state is unavailable.
   static final String AS_OF = "x-kintsugi-as-of";
 
-  /// The origins that have not.
   static final String SILENT = "x-kintsugi-silent-origins";
 
   @Override

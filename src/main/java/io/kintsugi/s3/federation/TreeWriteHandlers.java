@@ -28,8 +28,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/// Puts files into federated buckets and takes them away. A file has bytes, a name and a time:
-/// content types and metadata are not kept, and it is said that they are not.
+/// Handles puts and deletes in federated buckets. Files cannot store a content type or user
+/// metadata; a response header reports discarded metadata.
 public final class TreeWriteHandlers {
   private static final int DOCUMENT_BYTES_MAX = 4 * 1024 * 1024;
 

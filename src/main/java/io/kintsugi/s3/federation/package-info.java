@@ -1,4 +1,4 @@
-/// Describe this package.
+/// S3 operations on federated buckets, which expose the files of several origins as one tree.
 @NullMarked
 package io.kintsugi.s3.federation;
 

@@ -15,7 +15,7 @@ import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
 import java.util.Map;
 
-/// Buckets themselves: made, found, listed, removed, and asked what they can do.
+/// Handles creating, listing and deleting buckets, and queries for their configuration.
 public final class BucketHandlers {
   private static final int DOCUMENT_BYTES_MAX = 64 * 1024;
   private static final String DEFAULT_REGION = "us-east-1";
@@ -39,7 +39,7 @@ public final class BucketHandlers {
           xml.open("Buckets");
           var made = mounts.all();
           for (var bucket : found.buckets()) {
-            // The system's own begin with a dot: no S3 client could name them.
+            // Hide internal buckets. Their names start with a dot, which is invalid in S3.
             if (!bucket.name().startsWith(".")) {
               made.put(bucket.name(), bucket.created());
             }
@@ -96,7 +96,7 @@ public final class BucketHandlers {
         .mapEmpty();
   }
 
-  /// An object has no tags, so taking them off is done already.
+  /// Tags are not supported, so this only checks that the object exists.
   public Future<Void> deleteTagging(
       S3RequestContext requested, S3Operation.DeleteObjectTagging delete) {
     return env.bus()

@@ -23,7 +23,7 @@ import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
 import org.jspecify.annotations.Nullable;
 
-/// Copies within the storage: whole objects, and ranges as parts of an upload.
+/// Handles CopyObject and UploadPartCopy between regular buckets.
 public final class CopyHandlers {
   private static final String SOURCE_CONDITIONS = "x-amz-copy-source-";
   private static final String SOURCE_VERSION_ID = "x-amz-copy-source-version-id";
@@ -123,7 +123,7 @@ public final class CopyHandlers {
     return timeout.answer(requested.exchange(), response);
   }
 
-  /// A client that gave up may write the key anew: the copy must not come to stand behind that.
+  /// Abandons the copy if the client gives up, so that it cannot overwrite the client's next write.
   private <Q extends Record, A extends Record> Future<A> askWhileAwaited(
       S3Exchange exchange, RpcMethod<Q, A> call, Q request) {
     var response = env.bus().request(call, request);
@@ -136,7 +136,8 @@ public final class CopyHandlers {
     return response;
   }
 
-  /// A marker has nothing to copy, and the headers of a failed read say nothing of a copy's target.
+  /// Reports a delete marker at the source without the marker headers, which clients would
+  /// attribute to the target.
   private static Future<XmlWriter> ofMarker(Throwable cause) {
     var failure = KintsugiException.from(cause);
     if (!failure.is(FailureCode.NOT_FOUND) || failure.detail("marker") == null) {
@@ -151,8 +152,7 @@ public final class CopyHandlers {
             : S3GatewayException.of(S3ErrorCode.NO_SUCH_KEY));
   }
 
-  /// Judges the conditions on the source here, where dates can be, and pins the copy to the ETag
-  /// that was judged.
+  /// Evaluates the source conditions, including dates, and pins the copy to the evaluated ETag.
   private Future<WritePrecondition> sourceCondition(S3RequestHead head, CopySource source) {
     var conditions = ReadPreconditions.of(head, SOURCE_CONDITIONS);
     if (conditions.isEmpty()) {

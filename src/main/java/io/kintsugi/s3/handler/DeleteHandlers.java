@@ -21,7 +21,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Takes objects away, one or a thousand at a time.
+/// Handles DeleteObject and DeleteObjects.
 public final class DeleteHandlers {
   private static final int DOCUMENT_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -48,7 +48,8 @@ public final class DeleteHandlers {
         });
   }
 
-  /// A condition that nobody judges would delete what it was to protect.
+  /// Rejects unsupported conditions, because ignoring one could delete data that the client meant
+  /// to protect.
   public static WritePrecondition condition(S3RequestHead head) {
     ObjectHeaders.refuseUnkept(head);
     if (head.header("if-none-match") != null) {
@@ -89,7 +90,6 @@ public final class DeleteHandlers {
 
   private record Named(String key, @Nullable String versionId) {}
 
-  /// What is named twice is deleted once.
   private static List<CatalogContract.DeleteKey> distinct(List<CatalogContract.DeleteKey> keys) {
     var byName = new LinkedHashMap<Named, CatalogContract.DeleteKey>();
     keys.forEach(key -> byName.putIfAbsent(new Named(key.key(), key.versionId()), key));

@@ -28,21 +28,21 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Gives objects out, or their heads.
+/// Handles GetObject, HeadObject and GetObjectAttributes, including ranges and preconditions.
 public final class GetHandlers {
-  /// How often a read starts again because the object changed between its head and its bytes.
+  /// A read restarts if the object changes between the metadata lookup and opening the data.
   private static final int TRIES_MAX = 3;
 
-  /// What is to be read.
+  /// The resolved parameters of a read.
   ///
-  /// @param ofVersion the version that the range was computed for, or null if for any
-  /// @param parts how many parts the object has, where the range is one of them
+  /// @param expectedVersionId the version that the range was computed for, or null for any
+  /// @param partCount the object's number of parts, if one part is requested
   private record Plan(
       S3Operation.GetObject get,
       @Nullable ByteRange range,
       @Nullable String ofVersion,
       @Nullable Integer parts) {
-    /// A part without bytes has no range, and must not be taken for the whole.
+    /// An empty part has no range, but must not be treated as a read of the entire object.
     boolean isEmpty() {
       return get.partNumber() != null && range == null;
     }
@@ -63,7 +63,7 @@ public final class GetHandlers {
     return read(requested, get, 1).recover(cause -> missed(requested, get, cause));
   }
 
-  /// Whether the object is wanted at all goes before a range that misses it.
+  /// Unmet preconditions take precedence over an unsatisfiable range.
   private Future<Void> missed(
       S3RequestContext requested, S3Operation.GetObject get, Throwable cause) {
     var conditions = ReadPreconditions.of(requested.head(), "");
@@ -116,7 +116,7 @@ public final class GetHandlers {
         });
   }
 
-  /// What clients ask of an object to find out what a storage can do.
+  /// Handles object sub-resources such as `acl` and `tagging`.
   public Future<Void> setting(S3RequestContext requested, S3Operation.GetObjectSetting get) {
     var plain = new S3Operation.GetObject(get.bucket(), get.key(), get.versionId(), null, true);
     return find(requested, plain)
@@ -158,7 +158,7 @@ public final class GetHandlers {
     return new Plan(get, stillHolds(head, found.info()) ? range : null, found.versionId(), null);
   }
 
-  /// The range of a part; null where it has no bytes.
+  /// Returns the byte range of a part, or null if it is empty.
   private static @Nullable ByteRange part(List<Long> sizes, long sizeBytes, int number) {
     if (number > Math.max(1, sizes.size())) {
       throw S3GatewayException.of(S3ErrorCode.INVALID_PART_NUMBER);
@@ -168,7 +168,6 @@ public final class GetHandlers {
     return length == 0 ? null : new ByteRange(offset, offset + length - 1, null);
   }
 
-  /// Whether If-Range names the object as it is.
   private static boolean stillHolds(S3RequestHead head, ObjectInfo info) {
     var text = head.header("if-range");
     if (text == null) {
@@ -185,7 +184,7 @@ public final class GetHandlers {
     var source = env.streams().await(StreamTransport.OBJECT_WINDOW_BYTES);
     source.pause();
     exchange.onGone(
-        () -> source.cancel(KintsugiException.of(FailureCode.CANCELLED, "the client went away")));
+        () -> source.cancel(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected")));
     var get = plan.get();
     var range = plan.range();
     var request =
@@ -206,7 +205,7 @@ public final class GetHandlers {
             return Future.<Void>succeededFuture();
           }
           source.cancel(
-              KintsugiException.of(FailureCode.CANCELLED, "the object changed meanwhile"));
+              KintsugiException.of(FailureCode.CANCELLED, "The object changed during the read"));
           return attempt < TRIES_MAX
               ? read(requested, get, attempt + 1)
               : Future.<Void>failedFuture(S3GatewayException.of(S3ErrorCode.OPERATION_ABORTED));
@@ -223,7 +222,7 @@ public final class GetHandlers {
     exchange.announce(PutHandlers.VERSION_ID, reading.publicId());
     var verdict = ReadPreconditions.of(requested.head(), "").judge(reading.info());
     if (verdict != ReadPreconditions.Verdict.GO_ON) {
-      source.cancel(KintsugiException.of(FailureCode.CANCELLED, "a precondition does not hold"));
+      source.cancel(KintsugiException.of(FailureCode.CANCELLED, "A precondition is not met"));
       refuse(exchange, verdict, reading.info());
       return;
     }

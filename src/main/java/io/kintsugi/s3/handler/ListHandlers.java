@@ -8,7 +8,7 @@ import io.kintsugi.s3.protocol.S3Operation;
 import io.vertx.core.Future;
 import org.jspecify.annotations.Nullable;
 
-/// What is in a bucket, page by page, in each of the three ways to ask.
+/// Handles ListObjects, ListObjectsV2 and ListObjectVersions.
 public final class ListHandlers {
   private final RuntimeEnvironment env;
 

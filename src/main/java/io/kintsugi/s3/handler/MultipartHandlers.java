@@ -18,11 +18,12 @@ import java.util.List;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/// Multipart uploads from beginning to end, but for the bytes of their parts.
+/// Handles creating, completing, aborting and listing multipart uploads. [PutHandlers] receives the
+/// part data.
 public final class MultipartHandlers {
   private static final int DOCUMENT_BYTES_MAX = 8 * 1024 * 1024;
 
-  /// Sorts behind every key that begins with the same prefix.
+  /// Sorts after every key with the same prefix.
   private static final String LAST_OF_ALL = Character.toString(Character.MAX_CODE_POINT);
 
   private final RuntimeEnvironment env;
@@ -73,12 +74,10 @@ public final class MultipartHandlers {
         });
   }
 
-  /// What a client says that the parts come to.
   public static @Nullable Long wholeBytes(S3RequestContext requested) {
     return PayloadSigningMode.length(requested.head().header("x-amz-mp-object-size"));
   }
 
-  /// The parts of which a client says that the whole is to be made.
   public Future<List<CatalogMultipartContract.PartRef>> listed(S3RequestContext requested) {
     return BufferedRequestBody.read(env, requested, DOCUMENT_BYTES_MAX, false)
         .map(XmlRequestParser::complete);
@@ -112,7 +111,7 @@ public final class MultipartHandlers {
     return parts(requested, list, list.bucket(), list.key());
   }
 
-  /// @param bucket where the parts are kept
+  /// Lists parts that are stored under `bucket` and `key`, which may be a staging location.
   public Future<Void> parts(
       S3RequestContext requested, S3Operation.ListParts list, String bucket, String key) {
     return env.bus()
@@ -198,7 +197,7 @@ public final class MultipartHandlers {
     return xml;
   }
 
-  /// A page that ends within a group goes on behind the whole group.
+  /// If a page ends within a common prefix, the next page starts after that prefix.
   private static void next(
       XmlWriter xml, S3Operation.Window window, CatalogMultipartContract.Upload last) {
     var group = group(window, last.key());

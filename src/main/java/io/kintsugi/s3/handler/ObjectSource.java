@@ -6,7 +6,7 @@ import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.vertx.core.Future;
 
-/// Where the objects of a bucket come from.
+/// Reads object metadata and data from either a regular or a federated bucket.
 public interface ObjectSource {
   Future<CatalogContract.ObjectHead> head(S3Exchange exchange, S3Operation.GetObject get);
 

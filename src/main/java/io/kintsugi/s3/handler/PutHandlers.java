@@ -18,16 +18,15 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Function;
 
-/// Takes bytes in: objects and parts. The stream to the storage is ended only when everything that
-/// the client declared has been verified; until then nothing can become visible.
+/// Handles PutObject and UploadPart. The stream to storage ends only after the declared length,
+/// signatures and checksums are verified, so an invalid body never becomes visible.
 public final class PutHandlers {
-  /// What clients call a version, where its bucket keeps versions or once did.
   public static final String VERSION_ID = "x-amz-version-id";
 
   private record ToSink(ByteStreamSink sink) implements RequestBodyPump.Target {
     @Override
     public void write(Buffer bytes) {
-      // A write that fails has failed the stream, which is what the asker hears of.
+      // A failed write fails the stream, which in turn fails the request.
       sink.write(bytes);
     }
 
@@ -103,7 +102,9 @@ public final class PutHandlers {
         .mapEmpty();
   }
 
-  /// @param ask sends the question and gives the ETag of what was stored
+  /// Streams the request body to storage and sends the response.
+  ///
+  /// @param sendRequest starts the write and returns the resulting ETag
   public Future<Void> store(
       S3RequestContext requested, long sizeBytes, Function<ByteStreamSink, Future<String>> ask) {
     var exchange = requested.exchange();
@@ -111,7 +112,7 @@ public final class PutHandlers {
     var sink = env.streams().offer();
     var pump = new RequestBodyPump(env, exchange, checks, new ToSink(sink));
     exchange.onGone(() -> {
-      pump.stop(KintsugiException.of(FailureCode.CANCELLED, "the client went away"));
+      pump.stop(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected"));
       forsake(sink);
     });
     var stored = ask.apply(sink);
@@ -123,12 +124,12 @@ public final class PutHandlers {
     });
     var body = pump.run();
     body.onSuccess(_ -> sink.end()).onFailure(cause -> sink.abort(reason(cause)));
-    // The body's own failure comes first: the storage's would only repeat it.
+    // Report a body failure first, because the storage failure is only its consequence.
     return body.compose(
         verified -> stored.onSuccess(etag -> answer(exchange, etag, verified)).mapEmpty());
   }
 
-  /// Once the body has ended, breaking off its stream stops nothing any more.
+  /// Cancels the write even after the body has ended, when aborting the stream has no effect.
   private void forsake(ByteStreamSink sink) {
     env.bus().publish(ObjectContract.PUT_FORSAKEN, new ObjectContract.PutForsaken(sink.offer()));
   }
@@ -136,7 +137,7 @@ public final class PutHandlers {
   private static KintsugiException reason(Throwable cause) {
     return cause instanceof S3GatewayException error
         ? KintsugiException.of(
-            FailureCode.CANCELLED, "the body was refused: " + error.code().word())
+            FailureCode.CANCELLED, "The request body was rejected: " + error.code().word())
         : KintsugiException.from(cause);
   }
 

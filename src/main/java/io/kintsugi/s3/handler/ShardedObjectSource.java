@@ -7,7 +7,7 @@ import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.vertx.core.Future;
 
-/// Objects that are kept as shards.
+/// Reads the erasure-coded objects of regular buckets through the catalog and the object verticle.
 public record ShardedObjectSource(RuntimeEnvironment env) implements ObjectSource {
   @Override
   public Future<CatalogContract.ObjectHead> head(S3Exchange exchange, S3Operation.GetObject get) {

@@ -8,7 +8,7 @@ import io.kintsugi.s3.protocol.XmlRequestParser;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
 
-/// Whether a bucket keeps versions: asked, and set.
+/// Handles GetBucketVersioning and PutBucketVersioning.
 public final class VersioningHandlers {
   private static final int DOCUMENT_BYTES_MAX = 64 * 1024;
 

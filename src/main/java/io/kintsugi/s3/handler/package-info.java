@@ -1,4 +1,4 @@
-/// Describe this package.
+/// Handlers that translate S3 operations into bus requests.
 @NullMarked
 package io.kintsugi.s3.handler;
 

@@ -12,9 +12,9 @@ import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Takes the `aws-chunked` framing off a body, however it is cut on its way, and checks the
-/// signature of every chunk and of the trailer. A chunk's bytes come out before its signature is
-/// known to hold: whoever takes them must not let them be seen before [#finish].
+/// Incrementally decodes an `aws-chunked` body and verifies its chunk and trailer signatures. Data
+/// is emitted before its signature is checked, so callers must not commit it before [#finish]
+/// succeeds.
 @Pure
 final class AwsChunkedDecoder {
   private static final int HEADER_LENGTH_MAX = 1024;
@@ -46,8 +46,8 @@ final class AwsChunkedDecoder {
   private String chunkSignature = "";
   private @Nullable String trailerSignature;
 
-  /// @param signer null: chunks are not signed
-  /// @param lengthBytes how long the decoded body must be
+  /// @param signer null if chunks are not signed
+  /// @param lengthBytes the expected decoded length
   AwsChunkedDecoder(@Nullable ChunkSigner signer, boolean hasTrailer, long lengthBytes) {
     this.signer = signer;
     this.hasTrailer = hasTrailer;
@@ -55,7 +55,7 @@ final class AwsChunkedDecoder {
     previousSignature = signer == null ? "" : signer.seed();
   }
 
-  /// Moves the payload within the first `length` bytes to their front and tells how much it is.
+  /// Decodes the first `length` bytes in place and returns the payload length.
   int decode(byte[] bytes, int length) {
     int at = 0;
     int kept = 0;
@@ -85,11 +85,11 @@ final class AwsChunkedDecoder {
       case CHUNK_END -> endChunk(c);
       case DONE -> {
         if (c != '\r' && c != '\n') {
-          throw incomplete("There are bytes behind the last chunk.");
+          throw incomplete("The body contains data after the last chunk.");
         }
       }
       case CHUNK_HEADER, TRAILER -> takeLine(c);
-      case DATA -> throw new IllegalStateException("data is not framing");
+      case DATA -> throw new IllegalStateException("Cannot parse framing in state DATA");
     }
   }
 
@@ -134,7 +134,7 @@ final class AwsChunkedDecoder {
     if (signer != null) {
       if (!extension.startsWith(CHUNK_SIGNATURE)) {
         throw S3GatewayException.of(
-            S3ErrorCode.SIGNATURE_DOES_NOT_MATCH, "A chunk bears no signature.");
+            S3ErrorCode.SIGNATURE_DOES_NOT_MATCH, "A chunk signature is missing.");
       }
       chunkSignature = extension.substring(CHUNK_SIGNATURE.length());
     }
@@ -148,8 +148,8 @@ final class AwsChunkedDecoder {
     }
   }
 
-  /// What has come plus this chunk must fit. The bytes of earlier chunks are not all counted yet
-  /// while one buffer is decoded, so the sum is kept by announcements.
+  /// Checks the sum of the declared chunk sizes, because `decodedBytes` is updated only once per
+  /// buffer.
   private void checkLength(long size) {
     announcedBytes += size;
     if (announcedBytes > lengthBytes) {
@@ -179,7 +179,7 @@ final class AwsChunkedDecoder {
 
   private void takeTrailer(String text) {
     if (text.isEmpty()) {
-      // With a trailer announced, an empty line may also stand between it and its signature.
+      // An empty line may separate the trailer from its signature.
       if (!hasTrailer || signer == null || trailerSignature != null) {
         state = State.DONE;
       }
@@ -199,7 +199,7 @@ final class AwsChunkedDecoder {
     }
   }
 
-  /// Checks that the body came to its end, and gives the trailer.
+  /// Verifies that the body is complete and returns its trailing headers.
   Map<String, String> finish() {
     if ((state != State.TRAILER && state != State.DONE) || !line.isEmpty()) {
       throw incomplete("The chunked body ends too early.");

@@ -6,15 +6,15 @@ import io.kintsugi.s3.protocol.S3GatewayException;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 
-/// A document that is read whole before anything is done with it.
+/// Reads a small request body, such as an XML document, into memory.
 public final class BufferedRequestBody implements RequestBodyPump.Target {
   private final Buffer all = Buffer.buffer();
 
   private BufferedRequestBody() {}
 
-  /// The body of a request, held against everything that was declared of it.
+  /// Reads and verifies the body.
   ///
-  /// @param checksumIsOfBody false where x-amz-checksum-* speaks of something else than the body
+  /// @param verifyChecksum false if `x-amz-checksum-*` describes the object instead of this body
   public static Future<byte[]> read(
       RuntimeEnvironment env, S3RequestContext requested, int bytesMax, boolean checksumIsOfBody) {
     var head = requested.head();
@@ -23,7 +23,7 @@ public final class BufferedRequestBody implements RequestBodyPump.Target {
     long length = hasBody ? requested.payloadBytes() : 0;
     if (length > bytesMax) {
       throw S3GatewayException.of(
-          S3ErrorCode.MALFORMED_XML, "The document is larger than any valid one.");
+          S3ErrorCode.MALFORMED_XML, "The XML document exceeds the maximum size.");
     }
     var body = new BufferedRequestBody();
     var checks = requested.checks(length, checksumIsOfBody);

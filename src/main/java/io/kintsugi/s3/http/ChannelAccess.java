@@ -4,12 +4,12 @@ import io.netty.channel.nio.AbstractNioChannel.NioUnsafe;
 import io.vertx.core.http.HttpConnection;
 import io.vertx.core.net.impl.ConnectionBase;
 
-/// What the public face of Vert.x cannot do with a connection.
+/// Operations on the Netty channel of a connection that the public Vert.x API does not offer.
 public final class ChannelAccess {
   private ChannelAccess() {}
 
-  /// Ends a connection at once. A plain close first waits until everything written was taken, which
-  /// a client that has stopped reading never does.
+  /// Closes immediately. A normal close waits for pending writes, which never complete if the
+  /// client has stopped reading.
   public static void cut(HttpConnection connection) {
     if (connection instanceof ConnectionBase base) {
       var _ = base.channelHandlerContext().close();
@@ -18,8 +18,8 @@ public final class ChannelAccess {
     }
   }
 
-  /// How many bytes of its answers a client has not taken yet. The system tells of room in its own
-  /// buffer, which may be of megabytes, only when a third of it is free, so it is asked for some.
+  /// Returns the bytes not yet written to the socket. It forces a flush, because the kernel signals
+  /// writability only when a third of its buffer, possibly megabytes, is free.
   static long untakenBytes(HttpConnection connection) {
     if (!(connection instanceof ConnectionBase base)) {
       return 0;

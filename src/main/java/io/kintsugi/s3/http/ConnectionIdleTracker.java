@@ -3,7 +3,8 @@ package io.kintsugi.s3.http;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.http.HttpConnection;
 
-/// Whose move it is on one connection, and since when. Only a client that owes a move can be idle.
+/// Enforces the idle timeout of one connection. The timer runs only while the server is waiting for
+/// the client.
 public final class ConnectionIdleTracker {
   private final RuntimeEnvironment env;
   private final HttpConnection connection;
@@ -23,23 +24,22 @@ public final class ConnectionIdleTracker {
     ChannelAccess.cut(connection);
   }
 
-  /// The next move is this side's: time does not count.
+  /// Suspends the timer while the server is working.
   public void ours() {
     ours = true;
   }
 
-  /// The next move is the client's: time counts from now.
+  /// Restarts the timer when the server begins to wait for the client.
   void theirs() {
     ours = false;
     touchedNanos = env.nanos();
   }
 
-  /// A sign of life of the client.
   void touch() {
     touchedNanos = env.nanos();
   }
 
-  /// What to do, once, with a client that is idle in the midst of its request.
+  /// Sets the action for the next timeout. Later timeouts close the connection.
   public void onIdle(Runnable task) {
     onIdle = task;
   }
@@ -47,7 +47,7 @@ public final class ConnectionIdleTracker {
   public void look(long nowNanos, long idleNanos) {
     long untaken = ChannelAccess.untakenBytes(connection);
     if (untaken != untakenBytes) {
-      // However slowly it takes its answer, it does.
+      // A client that reads its response slowly is not idle.
       untakenBytes = untaken;
       touchedNanos = nowNanos;
     }

@@ -5,9 +5,9 @@ import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
 import java.time.Duration;
 
-/// An answer that may take longer than clients wait in silence. After a while its head goes out as
-/// a success and spaces follow, as S3 does it; a failure after that stands in the document, where
-/// clients of these operations look for it.
+/// Prevents client timeouts during slow operations. Like S3, it sends status 200 after one interval
+/// and then periodic spaces. A later failure is reported in the XML body, where clients of these
+/// operations expect it.
 public final class KeepAliveResponse {
   private final RuntimeEnvironment env;
   private final Duration quiet;

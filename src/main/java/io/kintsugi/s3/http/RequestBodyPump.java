@@ -12,32 +12,28 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Moves one request's body to where it belongs and holds it against what was declared on the way.
-/// Large batches are hashed off the event loop, one after the other; meanwhile a bounded rest waits
-/// and the client is held back.
+/// Streams a request body through a [RequestBodyVerifier] to its target. Large batches are hashed
+/// off the event loop, one at a time. The request is paused when the bounded buffer fills up.
 public final class RequestBodyPump {
-  /// Where the payload goes.
+  /// The destination of the decoded payload.
   public interface Target {
     void write(Buffer bytes);
 
     boolean isFull();
 
-    /// Calls back, once, when it is no longer full, which it is not either once it has failed.
+    /// Runs the task once, when the target is no longer full or has failed.
     void onDrain(Runnable task);
 
-    /// Whether it takes nothing more. Who stops the pump knows why.
     boolean hasFailed();
   }
 
-  /// What one batch became.
-  ///
-  /// @param verified null if the body goes on
+  /// @param checksumHeaders the verified checksums for the last batch, otherwise null
   private record Fed(Buffer payload, @Nullable Map<String, String> verified) {}
 
   private static final int BATCH_BYTES_MIN = 64 * 1024;
   private static final int WAITING_BYTES_MAX = 512 * 1024;
 
-  /// Less than this is hashed faster than it is handed over.
+  /// Smaller batches are hashed inline, which is cheaper than switching threads.
   private static final int INLINE_BYTES_MAX = 16 * 1024;
 
   private final RuntimeEnvironment env;
@@ -59,8 +55,8 @@ public final class RequestBodyPump {
     this.target = target;
   }
 
-  /// Done when every byte was written and every check held, with what was verified. The end is not
-  /// told to the target: that is for the caller to say, or not.
+  /// Completes with the verified checksum headers when the entire body is written. The caller must
+  /// end the target.
   public Future<Map<String, String>> run() {
     var request = exchange.request();
     request.handler(this::arrived);
@@ -69,7 +65,7 @@ public final class RequestBodyPump {
     if (!exchange.awaitsContinue()) {
       begin();
     } else if (target.isFull()) {
-      // Whoever asks first is told to go on when its bytes can go somewhere.
+      // Delay 100 Continue until the target can accept data.
       target.onDrain(this::invite);
     } else {
       invite();
@@ -77,7 +73,6 @@ public final class RequestBodyPump {
     return done.future();
   }
 
-  /// Takes nothing more.
   public void stop(Throwable cause) {
     waiting.clear();
     done.tryFail(cause);
@@ -88,7 +83,7 @@ public final class RequestBodyPump {
   }
 
   private void invite() {
-    // The invitation and a refusal together confuse clients: they wait for an answer they dropped.
+    // Some clients drop an error that immediately follows 100 Continue, and then hang.
     if (!isOver() && !target.hasFailed()) {
       exchange.inviteBody();
       begin();

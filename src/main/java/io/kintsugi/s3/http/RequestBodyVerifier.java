@@ -19,17 +19,15 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// Everything that a client declared of a body, held against the bytes as they pass: length, chunk
-/// signatures, SHA-256, MD5 and checksum. Used by one thread at a time.
+/// Verifies a streamed body against its declared length, chunk signatures, SHA-256, MD5 and
+/// checksum. Not thread-safe.
 @Pure
 public final class RequestBodyVerifier {
-  /// One checksum that the client declared.
-  ///
-  /// @param expected in Base64; null: it comes in the trailer
+  /// @param expected the Base64 value, or null if it is sent in the trailer
   private record Declared(
       RunningChecksum.Kind kind, RunningChecksum sum, @Nullable String expected) {}
 
-  /// Headers that are named like a checksum and are none.
+  /// Headers with the checksum prefix that do not contain a checksum.
   private static final Set<String> NO_SUMS =
       Set.of("x-amz-checksum-algorithm", "x-amz-checksum-mode", "x-amz-checksum-type");
 
@@ -60,9 +58,7 @@ public final class RequestBodyVerifier {
     declared = checksumIsOfBody ? declared(head, payload) : null;
   }
 
-  /// The checks for one body.
-  ///
-  /// @param checksumIsOfBody false where x-amz-checksum-* speaks of something else than the body
+  /// @param verifyChecksum false if `x-amz-checksum-*` describes the object instead of this body
   static RequestBodyVerifier of(
       S3RequestHead head,
       PayloadSigningMode payload,
@@ -80,7 +76,7 @@ public final class RequestBodyVerifier {
     return new RequestBodyVerifier(head, payload, signer, lengthBytes, checksumIsOfBody);
   }
 
-  /// Moves the payload within the first `length` bytes to their front and tells how much it is.
+  /// Decodes the first `length` bytes in place, hashes the payload and returns its length.
   int feed(byte[] bytes, int length) {
     int kept = chunked == null ? length : chunked.decode(bytes, length);
     passedBytes += kept;
@@ -99,9 +95,7 @@ public final class RequestBodyVerifier {
     return kept;
   }
 
-  /// Fails unless everything that was declared holds.
-  ///
-  /// @return the headers with which the answer says what was verified
+  /// Returns the checksum headers for the response. Throws [S3GatewayException] on any mismatch.
   Map<String, String> finish() {
     var trailer = chunked == null ? Map.<String, String>of() : chunked.finish();
     if (passedBytes != lengthBytes) {
@@ -154,7 +148,7 @@ public final class RequestBodyVerifier {
     return bytes;
   }
 
-  /// The checksums that the head of a request has for its body, by their headers.
+  /// Returns the checksums in the request headers, by header name.
   public static Map<String, String> sentAhead(S3RequestHead head) {
     var sums = new HashMap<String, String>();
     for (var header : head.headers().entrySet()) {
@@ -198,7 +192,6 @@ public final class RequestBodyVerifier {
     return kind;
   }
 
-  /// The same value in its one spelling.
   private static String base64(String text, String header, int widthBytes) {
     var bytes = decoded(text);
     if (bytes == null || bytes.length != widthBytes) {

@@ -7,9 +7,9 @@ import io.kintsugi.core.stream.ByteStreamSource;
 import io.vertx.core.buffer.Buffer;
 import java.util.Map;
 
-/// The bytes of one answer. Its head goes out with the first of them, so that a read which fails at
-/// once still gets an honest error; one that fails later is broken off, never ended as if it were
-/// whole.
+/// Streams object data into an HTTP response. Headers are sent with the first data, so an early
+/// failure still produces an error status. A later failure closes the connection, so a truncated
+/// body never appears complete.
 public final class ResponseBodyStreamer {
   private final S3Exchange exchange;
   private final ByteStreamSource source;
@@ -33,7 +33,8 @@ public final class ResponseBodyStreamer {
   }
 
   public void start() {
-    // First of all, for a source that has failed already answers as soon as it is asked.
+    // Set this first: an already failed source ends the response as soon as it has an exception
+    // handler.
     exchange.response().drainHandler(_ -> drained());
     source.exceptionHandler(exchange::fail);
     source.endHandler(_ -> end());
@@ -58,7 +59,7 @@ public final class ResponseBodyStreamer {
     begin();
     sentBytes += bytes.length();
     if (sentBytes > lengthBytes) {
-      breakOff("more bytes came than were announced");
+      breakOff("The object stream is longer than its declared length");
       return;
     }
     exchange.response().write(bytes).onSuccess(_ -> BufferLease.giveBack(bytes));
@@ -79,7 +80,7 @@ public final class ResponseBodyStreamer {
     }
     begin();
     if (sentBytes != lengthBytes) {
-      breakOff("fewer bytes came than were announced");
+      breakOff("The object stream is shorter than its declared length");
       return;
     }
     exchange.activity().theirs();

@@ -22,12 +22,13 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// One request and its answer. Exactly one answer is given, whatever happens first.
+/// One S3 HTTP request and its response. Guarantees that at most one response is sent, however
+/// success, failure and disconnection race.
 public final class S3Exchange {
   private static final Logger LOG = LoggerFactory.getLogger(S3Exchange.class);
 
-  /// A client that is refused while it still sends is listened to for this long, because many read
-  /// the answer only after the last byte.
+  /// How long the body of a rejected request is drained. Many clients read the response only after
+  /// sending everything.
   private static final Duration LINGER = Duration.ofSeconds(5);
 
   private static final int OUR_FAULT = 500;
@@ -46,8 +47,7 @@ public final class S3Exchange {
   private boolean stretched;
   private boolean gone;
 
-  /// What the status would have been of an answer that failed after its head had gone out; 0 if
-  /// none did.
+  /// The status for metrics if the response failed after its headers were sent, otherwise 0.
   private int failedLate;
 
   public S3Exchange(
@@ -60,7 +60,7 @@ public final class S3Exchange {
     this.activity = activity;
     this.tally = tally;
     id = "%016X".formatted(env.random().nextLong());
-    // The id a client quotes leads to every line that its request left in the log.
+    // The request id doubles as the trace id, so it finds all log lines of the request.
     TraceContext.set(id);
     startNanos = env.nanos();
     expectsContinue = "100-continue".equalsIgnoreCase(request.getHeader("Expect"));
@@ -82,7 +82,6 @@ public final class S3Exchange {
     return activity;
   }
 
-  /// Says what the request turned out to ask for.
   public void asks(S3Operation what) {
     operation = what;
   }
@@ -91,7 +90,7 @@ public final class S3Exchange {
     return id;
   }
 
-  /// What to do when the client goes away before its answer is complete.
+  /// Sets the task to run if the client disconnects before the response is complete.
   public void onGone(Runnable task) {
     onGone = task;
     if (gone) {
@@ -99,8 +98,8 @@ public final class S3Exchange {
     }
   }
 
-  /// What to do when nobody waits for work any more that may still go on: the client went away, or
-  /// is told that it took too long.
+  /// Runs the task if the client disconnects or `work` times out. In both cases the work may still
+  /// be running.
   public void onGivenUp(Future<?> work, Runnable task) {
     onGone(task);
     work.onFailure(cause -> {
@@ -110,7 +109,7 @@ public final class S3Exchange {
     });
   }
 
-  /// True while the client waits for a word before it sends its body.
+  /// Returns whether the client is waiting for 100 Continue.
   boolean awaitsContinue() {
     return expectsContinue && !continued;
   }
@@ -137,7 +136,7 @@ public final class S3Exchange {
     tally.bytes(request.bytesRead(), response().bytesWritten());
   }
 
-  /// Claims the right to answer: true for the first who asks, if the client is still there.
+  /// Returns false if a response has already started or the client has disconnected.
   boolean begin(int status) {
     if (answered || gone) {
       return false;
@@ -155,7 +154,7 @@ public final class S3Exchange {
     }
   }
 
-  /// Puts a header into the answer to come; where its head is on the way already, it is too late.
+  /// Adds a header unless the value is null or the response has already started.
   public void announce(String name, @Nullable String value) {
     if (!answered && !gone) {
       header(name, value);
@@ -173,7 +172,7 @@ public final class S3Exchange {
     }
   }
 
-  /// Tells the client that its answer is on the way, though nothing of it is known yet.
+  /// Sends status 200 on the first call and a space on each later one.
   void keepAlive() {
     if (begin(200)) {
       stretched = true;
@@ -193,7 +192,7 @@ public final class S3Exchange {
     }
   }
 
-  /// Refuses. A request whose answer has begun can only be broken off.
+  /// Sends an S3 error, or closes the connection if object data is already being sent.
   public void fail(Throwable cause) {
     var error = S3GatewayException.from(cause);
     tell(error, cause);
@@ -211,7 +210,7 @@ public final class S3Exchange {
     }
   }
 
-  /// What a client did wrong is its own affair; what this node could not do stands in the log.
+  /// Logs 5xx errors only.
   private void tell(S3GatewayException error, Throwable cause) {
     int status = error.code().status();
     if (status < OUR_FAULT) {
@@ -226,7 +225,7 @@ public final class S3Exchange {
         .addKeyValue("object", operation == null ? null : operation.key())
         .addKeyValue("code", ours ? error.code().word() : failure.code())
         .log(
-            "request failed method={} status={}: {}",
+            "S3 request failed method={} status={} error={}",
             request.method(),
             status,
             ours ? error.text() : failure.text());
@@ -259,7 +258,7 @@ public final class S3Exchange {
     return xml.put("Resource", request.path()).put("RequestId", id).put("HostId", env.node());
   }
 
-  /// Ends the connection so that nobody can take what was sent for the whole.
+  /// Closes the connection so that the client cannot mistake a partial response for a complete one.
   void breakOff() {
     ChannelAccess.cut(request.connection());
   }
@@ -271,7 +270,7 @@ public final class S3Exchange {
     if (status != 204 && status != 304 && hasBody) {
       response.putHeader("Content-Length", Integer.toString(body.length));
     }
-    // Whoever was not told to send will not, so the connection has lost its framing.
+    // Without 100 Continue the declared body never arrives, so the connection cannot be reused.
     boolean last = awaitsContinue();
     if (last) {
       response.putHeader("Connection", "close");
@@ -285,7 +284,7 @@ public final class S3Exchange {
     }
   }
 
-  /// The rest of the body is read and dropped, so that the answer is not lost in a reset.
+  /// Discards the remaining body, so that a TCP reset does not destroy the response.
   private void linger() {
     activity.onIdle(this::breakOff);
     request.handler(_ -> {});

@@ -8,7 +8,7 @@ import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import org.jspecify.annotations.Nullable;
 
-/// One admitted request on its way through the handlers: who answers, and what was admitted.
+/// An authenticated request and its HTTP exchange, as passed to the handlers.
 public record S3RequestContext(S3Exchange exchange, AuthenticatedRequest admission) {
   private static final long PUT_BYTES_MAX = 5L * 1024 * 1024 * 1024;
 
@@ -16,7 +16,7 @@ public record S3RequestContext(S3Exchange exchange, AuthenticatedRequest admissi
     return admission.head();
   }
 
-  /// How long the payload is; a request that does not say so is refused.
+  /// Returns the declared payload length. Throws if it is missing or exceeds 5 GiB.
   public long payloadBytes() {
     var length = PayloadSigningMode.lengthBytes(head(), admission.payload());
     if (length == null) {
@@ -38,7 +38,7 @@ public record S3RequestContext(S3Exchange exchange, AuthenticatedRequest admissi
         head(), admission.payload(), admission.signer(), lengthBytes, checksumIsOfBody);
   }
 
-  /// True if something protects the body against damage on its way.
+  /// Returns whether a signature, MD5 or checksum covers the body.
   public boolean isProtected() {
     return !(admission.payload() instanceof PayloadSigningMode.Unsigned)
         || head().header("content-md5") != null

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// HTTP transport for the S3 gateway: body streaming and verification, responses and idle timeouts.
 @NullMarked
 package io.kintsugi.s3.http;
 

@@ -4,17 +4,17 @@ import io.kintsugi.core.Pure;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// A range of bytes as a client asks for it: `first` to `last` (null: to the end), or the last
+/// A requested byte range: `first` to `last` inclusive (to the end if `last` is null), or the final
 /// `suffixBytes`.
 @Pure
 public record ByteRange(@Nullable Long first, @Nullable Long last, @Nullable Long suffixBytes) {
   private static final Pattern SYNTAX = Pattern.compile("bytes=\\s*(\\d{0,18})-(\\d{0,18})\\s*");
 
-  /// A part of an object that is really there.
+  /// A range resolved against the object size.
   public record Slice(long offset, long lengthBytes) {}
 
-  /// The range of a header. One that cannot be read, or more than one, counts as none: the whole
-  /// object is then the answer, as RFC 9110 has it.
+  /// Parses a `Range` header. Returns null for malformed or multiple ranges, which RFC 9110 allows
+  /// a server to ignore.
   public static @Nullable ByteRange parse(@Nullable String header) {
     var match = header == null ? null : SYNTAX.matcher(header);
     if (match == null || !match.matches()) {
@@ -33,7 +33,7 @@ public record ByteRange(@Nullable Long first, @Nullable Long last, @Nullable Lon
     return last < first ? null : new ByteRange(first, last, null);
   }
 
-  /// The range of `x-amz-copy-source-range`, which must be complete.
+  /// Parses `x-amz-copy-source-range`, which requires both bounds.
   public static ByteRange parseOfCopy(String header) {
     var range = parse(header);
     if (range == null || range.first() == null || range.last() == null) {
@@ -45,7 +45,7 @@ public record ByteRange(@Nullable Long first, @Nullable Long last, @Nullable Lon
     return range;
   }
 
-  /// Refuses what is not wholly there: a copy would be shorter than was asked for.
+  /// Rejects a range that extends beyond the object, because the copy would be truncated.
   public void requireWithin(long sizeBytes) {
     if (last != null && last >= sizeBytes) {
       throw unsatisfiable(sizeBytes);

@@ -3,7 +3,7 @@ package io.kintsugi.s3.protocol;
 import io.kintsugi.core.Pure;
 import org.jspecify.annotations.Nullable;
 
-/// The object that a copy reads, as `x-amz-copy-source` names it.
+/// The source object of a copy, parsed from `x-amz-copy-source`.
 @Pure
 public record CopySource(String bucket, String key, @Nullable String versionId) {
   static CopySource parse(String header) {

@@ -3,7 +3,8 @@ package io.kintsugi.s3.protocol;
 import io.kintsugi.core.Pure;
 import java.util.zip.Checksum;
 
-/// The CRC-64 that S3 calls CRC64NVME (reflected, all ones in and out), eight bytes a step.
+/// The S3 checksum CRC64NVME (reflected, initial value and final XOR all ones), computed with
+/// slicing-by-8.
 @Pure
 public final class Crc64Nvme implements Checksum {
   private static final long POLYNOMIAL_REFLECTED = 0x9a6c9329ac4bc9b5L;

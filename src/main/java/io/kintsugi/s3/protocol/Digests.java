@@ -9,7 +9,7 @@ import java.util.HexFormat;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 
-/// The JDK's digests; those named here are in every JDK.
+/// Helpers for the digest and HMAC algorithms that every JDK provides.
 @Pure
 public final class Digests {
   public static final String SHA256_OF_NOTHING =
@@ -39,7 +39,6 @@ public final class Digests {
     }
   }
 
-  /// True if both are the same text; takes as long for any two of the same length.
   public static boolean same(String expected, String given) {
     return MessageDigest.isEqual(
         expected.getBytes(StandardCharsets.UTF_8), given.getBytes(StandardCharsets.UTF_8));

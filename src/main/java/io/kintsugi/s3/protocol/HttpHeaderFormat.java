@@ -8,7 +8,7 @@ import java.time.format.DateTimeFormatter;
 import java.util.Locale;
 import java.util.regex.Pattern;
 
-/// Text as it stands in HTTP headers.
+/// Formats and validates HTTP header values.
 @Pure
 public final class HttpHeaderFormat {
   private static final DateTimeFormatter DATE =
@@ -25,20 +25,19 @@ public final class HttpHeaderFormat {
     return DATE.format(at);
   }
 
-  /// Refuses a parameter of a query that stands for a header, now or in an answer, if none can be
-  /// so.
+  /// Rejects an `x-amz-*` or `response-*` query parameter that would not be a valid header.
   static void requireHeader(S3RequestHead.Param param) {
     var name = param.name().toLowerCase(Locale.ROOT);
     if (name.startsWith("x-amz-") || name.startsWith("response-")) {
       if (!NAME.matcher(name).matches()) {
         throw S3GatewayException.of(
-            S3ErrorCode.INVALID_ARGUMENT, "No header can have the name " + name + ".");
+            S3ErrorCode.INVALID_ARGUMENT, "Invalid header name: " + name + ".");
       }
       wire(param.value());
     }
   }
 
-  /// One char per byte of UTF-8, as headers are written out.
+  /// Encodes a value as UTF-8 with one char per byte, the form in which Netty writes headers.
   public static String wire(String value) {
     if (value.chars().anyMatch(c -> (c < ' ' && c != '\t') || c == DELETE)) {
       throw S3GatewayException.of(

@@ -7,7 +7,7 @@ import java.util.Base64;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Pages of a listing as the three ways to list a bucket answer them.
+/// Writes the XML responses of ListObjects, ListObjectsV2 and ListObjectVersions.
 @Pure
 public final class ListResponseWriter {
   private ListResponseWriter() {}
@@ -16,7 +16,7 @@ public final class ListResponseWriter {
     xml.open(element).put("ID", XmlWriter.OWNER).put("DisplayName", XmlWriter.OWNER).close();
   }
 
-  /// A key or prefix as the client wants it. A space becomes `%20`, which every decoder reads.
+  /// URL-encodes a key or prefix if requested. A space becomes `%20`, which all clients decode.
   public static @Nullable String text(@Nullable String value, boolean urlEncoded) {
     return value == null || !urlEncoded ? value : UriEncoding.encode(value, true);
   }

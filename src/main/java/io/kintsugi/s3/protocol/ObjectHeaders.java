@@ -12,7 +12,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 
-/// What of an object's description travels in headers, in and out.
+/// Converts between object metadata and S3 request and response headers.
 @Pure
 public final class ObjectHeaders {
   private static final String METADATA = "x-amz-meta-";
@@ -26,7 +26,7 @@ public final class ObjectHeaders {
           "content-language",
           "expires");
 
-  /// What a reader may ask to be answered instead of what is stored.
+  /// Headers that a client can override with `response-*` query parameters.
   private static final List<String> OVERRIDES =
       List.of(
           "content-type",
@@ -36,7 +36,7 @@ public final class ObjectHeaders {
           "content-language",
           "expires");
 
-  /// Promises that are not kept here are refused, never dropped in silence.
+  /// Headers of unsupported features are rejected instead of ignored.
   private static final List<String> REFUSED =
       List.of(
           "x-amz-server-side-encryption",
@@ -77,8 +77,8 @@ public final class ObjectHeaders {
     }
   }
 
-  /// The same for an object whose bytes come with the request: a checksum that was sent ahead is
-  /// kept, for the bytes are held against it before there is an object.
+  /// Like [#parseInfo], but also stores checksum headers. The body is verified against them before
+  /// the commit.
   public static ObjectInfo infoOfBody(S3RequestHead head, long sizeBytes, Instant now) {
     var info = info(head, sizeBytes, now);
     var headers = new LinkedHashMap<>(info.headers());
@@ -87,7 +87,7 @@ public final class ObjectHeaders {
         sizeBytes, info.etag(), info.contentType(), headers, info.metadata(), info.created());
   }
 
-  /// The description of an object to be, as a request gives it.
+  /// Returns the metadata that a request specifies for a new object.
   public static ObjectInfo info(S3RequestHead head, long sizeBytes, Instant now) {
     return new ObjectInfo(
         sizeBytes, "", head.header("content-type"), stored(head), metadata(head), now);
@@ -107,7 +107,7 @@ public final class ObjectHeaders {
     return headers;
   }
 
-  /// The framing of the transfer is no property of the object.
+  /// `aws-chunked` describes the transfer and is not stored with the object.
   private static String withoutChunked(String encoding) {
     var kept = new ArrayList<String>();
     for (var part : encoding.split(",", -1)) {
@@ -138,9 +138,9 @@ public final class ObjectHeaders {
     return metadata;
   }
 
-  /// The headers that describe an object to its reader.
+  /// Returns the response headers for GET and HEAD.
   ///
-  /// @param whole false where the answer holds a part of it, to which its checksum says nothing
+  /// @param fullObject false for range responses, which omit the object checksum
   public static Map<String, String> of(ObjectInfo info, S3RequestHead head, boolean whole) {
     var headers = new LinkedHashMap<String, String>();
     var type = info.contentType();
@@ -161,7 +161,7 @@ public final class ObjectHeaders {
     return headers;
   }
 
-  /// The headers by which a cache knows whether it has this object.
+  /// Returns the HTTP cache validators.
   public static Map<String, String> validators(ObjectInfo info) {
     return Map.of(
         "etag", quoted(info.etag()), "last-modified", HttpHeaderFormat.date(info.created()));
@@ -171,7 +171,7 @@ public final class ObjectHeaders {
     return "\"" + etag + "\"";
   }
 
-  /// True if a copy is to take its description from the request.
+  /// Returns whether a copy takes its metadata from the request instead of the source.
   public static boolean replacesMetadata(S3RequestHead head) {
     var directive = head.header("x-amz-metadata-directive");
     return switch (directive == null ? "COPY" : directive.toUpperCase(Locale.ROOT)) {

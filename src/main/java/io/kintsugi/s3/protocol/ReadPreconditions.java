@@ -10,23 +10,22 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// The conditions that a client puts on the object it reads.
+/// The conditional headers of a read or of a copy source. Absent headers are null.
 ///
-/// @param ifMatch null: none; else ETags without quotes, or `*`
+/// @param ifMatch unquoted ETags, or `*`
 @Pure
 public record ReadPreconditions(
     @Nullable List<String> ifMatch,
     @Nullable List<String> ifNoneMatch,
     @Nullable Instant ifModifiedSince,
     @Nullable Instant ifUnmodifiedSince) {
-  /// What follows from them.
   public enum Verdict {
     GO_ON,
     NOT_MODIFIED,
     FAILED
   }
 
-  /// @param prefix of the headers' names: empty, or `x-amz-copy-source-`
+  /// @param prefix the header name prefix: empty, or `x-amz-copy-source-`
   public static ReadPreconditions of(S3RequestHead head, String prefix) {
     return new ReadPreconditions(
         etags(head.header(prefix + "if-match")),
@@ -42,7 +41,8 @@ public record ReadPreconditions(
         && ifUnmodifiedSince == null;
   }
 
-  /// A date counts only where no ETag of its kind was given, and in whole seconds.
+  /// ETag conditions take precedence over the corresponding dates, which are compared in whole
+  /// seconds.
   public Verdict judge(ObjectInfo info) {
     var modified = info.created().truncatedTo(ChronoUnit.SECONDS);
     if (ifMatch != null) {
@@ -75,7 +75,7 @@ public record ReadPreconditions(
     return List.copyOf(etags);
   }
 
-  /// An ETag without the quotes that most clients put around it.
+  /// Strips the quotes and the weak prefix from an ETag.
   public static String etag(String text) {
     var etag = text.strip();
     if (etag.startsWith("W/")) {
@@ -86,7 +86,7 @@ public record ReadPreconditions(
         : etag;
   }
 
-  /// The conditions on the key that a request writes.
+  /// Returns the conditions on the key that the request writes.
   public static WritePrecondition ofTarget(S3RequestHead head) {
     var match = head.header("if-match");
     var none = head.header("if-none-match");

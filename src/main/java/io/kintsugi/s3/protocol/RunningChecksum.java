@@ -9,12 +9,12 @@ import java.util.zip.CRC32C;
 import java.util.zip.Checksum;
 import org.jspecify.annotations.Nullable;
 
-/// A running sum over bytes, whichever family it is of.
+/// A common interface for incrementally computed CRCs and message digests.
 @Pure
 public sealed interface RunningChecksum {
   void update(byte[] bytes, int from, int length);
 
-  /// The sum as bytes, big-endian. Asked once.
+  /// Returns the big-endian checksum. Call it only once.
   byte[] value();
 
   record Digest(MessageDigest digest) implements RunningChecksum {
@@ -42,7 +42,7 @@ public sealed interface RunningChecksum {
     }
   }
 
-  /// The checksums that S3 knows by a header `x-amz-checksum-<name>`.
+  /// The algorithms of the `x-amz-checksum-<name>` headers.
   enum Kind {
     CRC32("crc32", 4),
     CRC32C("crc32c", 4),
@@ -62,7 +62,7 @@ public sealed interface RunningChecksum {
       return "x-amz-checksum-" + word;
     }
 
-    /// The kind that a header is named after; null if it is no checksum.
+    /// Returns null if the header does not name a supported checksum.
     public static @Nullable Kind of(String header) {
       for (var kind : values()) {
         if (kind.header().equalsIgnoreCase(header)) {

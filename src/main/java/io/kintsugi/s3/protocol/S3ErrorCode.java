@@ -1,7 +1,6 @@
 package io.kintsugi.s3.protocol;
 
-/// The error codes of S3 that this edge answers with: the word, the HTTP status, and the sentence
-/// where nothing more precise is known.
+/// The S3 error codes that the gateway returns, with their HTTP status and default message.
 public enum S3ErrorCode {
   ACCESS_DENIED(403, "AccessDenied", "Access Denied."),
   AUTHORIZATION_HEADER_MALFORMED(
@@ -34,7 +33,7 @@ public enum S3ErrorCode {
       "IncompleteBody",
       "You did not provide the number of bytes specified by the Content-Length HTTP header."),
   INSUFFICIENT_STORAGE(
-      507, "InsufficientStorage", "There is no space left where the bytes should go."),
+      507, "InsufficientStorage", "There is not enough free capacity to store the object."),
   INTERNAL_ERROR(500, "InternalError", "We encountered an internal error. Please try again."),
   INVALID_ACCESS_KEY_ID(
       403,
@@ -60,7 +59,7 @@ public enum S3ErrorCode {
   KEY_IS_FOLDER(
       409,
       "KeyIsFolder",
-      "A folder bears this name on an origin where the file was to be written."),
+      "A directory with this name exists on a target origin."),
   KEY_TOO_LONG(400, "KeyTooLongError", "Your key is too long."),
   MALFORMED_TRAILER(
       400,
@@ -126,7 +125,7 @@ public enum S3ErrorCode {
   PARENT_IS_FILE(
       409,
       "ParentIsFile",
-      "A part of this key is a file on an origin where the file was to be written."),
+      "A parent directory of this key is a file on a target origin."),
   PRECONDITION_FAILED(
       412,
       "PreconditionFailed",

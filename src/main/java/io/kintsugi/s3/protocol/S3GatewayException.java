@@ -4,10 +4,10 @@ import io.kintsugi.core.KintsugiException;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// A refusal in the words of S3: a code that clients know, a sentence, and further XML elements. It
-/// never carries anything that a caller could not already know.
+/// An S3 error response: code, message and additional XML elements. Its content is sent to the
+/// client and must not contain secrets.
 public final class S3GatewayException extends RuntimeException {
-  /// The element that names the delete marker which was met.
+  /// The XML element that holds the version id of a delete marker.
   public static final String DELETE_MARKER = "DeleteMarkerVersionId";
 
   private final S3ErrorCode code;
@@ -45,7 +45,7 @@ public final class S3GatewayException extends RuntimeException {
     return elements;
   }
 
-  /// What a client is told of anything that went wrong.
+  /// Translates any failure to an S3 error.
   public static S3GatewayException from(Throwable cause) {
     return cause instanceof S3GatewayException error ? error : of(KintsugiException.from(cause));
   }
@@ -80,13 +80,12 @@ public final class S3GatewayException extends RuntimeException {
       case CORRUPT ->
           of(
               S3ErrorCode.INTERNAL_ERROR,
-              "The object is damaged beyond what can be repaired now, and damaged bytes are never"
-                  + " served.");
+              "The object is damaged and has too few intact shards to be reconstructed.");
       case INTERNAL_ERROR -> of(S3ErrorCode.INTERNAL_ERROR);
     };
   }
 
-  /// What a delete marker stands for is not there; the marker itself cannot be read.
+  /// A key hidden by a delete marker is NoSuchKey. Reading the marker itself is MethodNotAllowed.
   private static S3GatewayException missing(@Nullable String what, KintsugiException failure) {
     var marker = failure.detail("marker");
     if (marker == null) {

@@ -4,7 +4,7 @@ import io.kintsugi.core.Pure;
 import java.nio.charset.StandardCharsets;
 import java.util.regex.Pattern;
 
-/// The rules for names of buckets and keys.
+/// Validates bucket names and object keys according to the S3 naming rules.
 @Pure
 public final class S3NameValidator {
   static final int KEY_BYTES_MAX = 1024;
@@ -39,7 +39,7 @@ public final class S3NameValidator {
     return text(key);
   }
 
-  /// Text that may stand in a query of the catalog.
+  /// PostgreSQL does not accept NUL characters in text.
   static String text(String text) {
     if (text.indexOf('\0') >= 0) {
       throw S3GatewayException.of(

@@ -4,15 +4,15 @@ import io.kintsugi.core.Pure;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What a request asks for, with its parameters read and checked.
+/// A parsed S3 operation with its validated parameters.
 @Pure
 public sealed interface S3Operation {
-  /// The bucket it is about, or null.
+  /// Returns the target bucket, or null.
   default @Nullable String bucket() {
     return null;
   }
 
-  /// The key of the object it is about, or null.
+  /// Returns the target key, or null.
   default @Nullable String key() {
     return null;
   }
@@ -27,12 +27,12 @@ public sealed interface S3Operation {
 
   record GetBucketLocation(String bucket) implements S3Operation {}
 
-  /// A configuration that this storage does not have, in the words that say so.
+  /// Queries a bucket configuration that Kintsugi does not support.
   record GetBucketSetting(String bucket, Setting setting) implements S3Operation {}
 
-  /// What every listing has in common.
+  /// The parameters common to all listings.
   ///
-  /// @param urlEncoded keys are answered percent-encoded
+  /// @param urlEncoded whether keys in the response are percent-encoded
   record Window(String prefix, @Nullable String delimiter, int max, boolean urlEncoded) {}
 
   record ListObjectsV1(String bucket, Window window, @Nullable String marker)
@@ -64,9 +64,7 @@ public sealed interface S3Operation {
 
   record CopyObject(String bucket, String key, CopySource source) implements S3Operation {}
 
-  /// A read of an object.
-  ///
-  /// @param headOnly answered without bytes
+  /// GetObject, or HeadObject if `headOnly` is set.
   record GetObject(
       String bucket,
       String key,
@@ -103,8 +101,8 @@ public sealed interface S3Operation {
       String bucket, String key, String uploadId, int afterNumber, int max, boolean urlEncoded)
       implements S3Operation {}
 
-  /// Sub-resources that clients ask for to find out what a storage can do. Each is answered either
-  /// with an empty document or with the error that means "there is none".
+  /// Sub-resources that clients query to discover features. Each returns either a default document
+  /// or its "not configured" error.
   enum Setting {
     ACCELERATE("accelerate", "AccelerateConfiguration", null),
     ACL("acl", "AccessControlPolicy", null),
@@ -141,7 +139,7 @@ public sealed interface S3Operation {
       return param;
     }
 
-    /// Name of the root element, or null if there is no document.
+    /// Returns the root element of the default document, or null if there is none.
     public @Nullable String document() {
       return document;
     }

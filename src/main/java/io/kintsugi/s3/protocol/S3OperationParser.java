@@ -5,14 +5,14 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// Tells from method, path and query what a request asks for.
+/// Determines the [S3Operation] of a request from its method, path and query.
 @Pure
 public final class S3OperationParser {
   private static final int PAGE_MAX = 1000;
   private static final int PART_NUMBER_MAX = 10_000;
 
-  /// Parameters that change what a request means. One that is not understood must never be taken
-  /// for a plain GET or PUT.
+  /// Query parameters that select a different operation. An unsupported one must never be treated
+  /// as a plain GET or PUT.
   private static final Set<String> SUB_RESOURCES =
       Set.of(
           "accelerate",
@@ -56,7 +56,7 @@ public final class S3OperationParser {
 
   private S3OperationParser() {}
 
-  /// @param hostBucket the bucket that the host name stands for, or null for path style
+  /// @param hostBucket the bucket of a virtual-hosted-style request, or null for path style
   public static S3Operation parse(S3RequestHead head, @Nullable String hostBucket) {
     for (var param : head.params()) {
       S3NameValidator.text(param.value());
@@ -218,7 +218,7 @@ public final class S3OperationParser {
     };
   }
 
-  /// The sub-resource of a request; an upload's id goes before its part's number.
+  /// `uploadId` takes precedence over `partNumber`.
   private static @Nullable String sub(S3RequestHead head) {
     if (head.has("uploadId")) {
       return "uploadId";
@@ -312,7 +312,7 @@ public final class S3OperationParser {
     return id;
   }
 
-  /// An empty id must never be taken for none: that would delete another version than was meant.
+  /// Rejects an empty id. Treating it as absent could delete the wrong version.
   private static @Nullable String versionId(S3RequestHead head) {
     var text = head.param("versionId");
     if (text != null && text.isEmpty()) {
@@ -334,7 +334,7 @@ public final class S3OperationParser {
     return versionId(marker);
   }
 
-  /// What was written while a bucket kept no versions bears the id `null`.
+  /// Accepts the literal `null`, which identifies objects written without versioning.
   static @Nullable String versionId(@Nullable String text) {
     if (text == null || text.isEmpty()) {
       return null;

@@ -12,11 +12,11 @@ import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// What a request says before its body, as plain text.
+/// The decoded request line and headers of an HTTP request.
 ///
-/// @param path decoded; begins with a slash
-/// @param params of the query, decoded, in the order of the request
-/// @param headers names in lower case; several of one name are joined by commas
+/// @param path the decoded path, starting with a slash
+/// @param params the decoded query parameters in request order
+/// @param headers values by lower-case name; repeated headers are joined with commas
 @Pure
 public record S3RequestHead(
     String method, String path, List<Param> params, Map<String, String> headers) {
@@ -27,7 +27,6 @@ public record S3RequestHead(
     headers = Map.copyOf(headers);
   }
 
-  /// Reads a request line and headers as they came over the wire.
   public static S3RequestHead of(
       String method, String target, Iterable<? extends Map.Entry<String, String>> headers) {
     var uri = withoutAuthority(target);
@@ -66,7 +65,7 @@ public record S3RequestHead(
     return params;
   }
 
-  /// Header bytes arrive one per char; where they are UTF-8 they are read as such.
+  /// Header values arrive with one byte per char. Decodes them as UTF-8 if they are valid.
   private static String text(String value) {
     if (value.chars().allMatch(c -> c < 0x80)) {
       return value;
@@ -96,7 +95,7 @@ public record S3RequestHead(
     return param(param) != null;
   }
 
-  /// The same request with the headers that a presigned URL carries in its query.
+  /// Returns a copy that includes the headers from a presigned URL's query.
   public S3RequestHead withHoistedHeaders() {
     var all = new LinkedHashMap<>(headers);
     for (var param : params) {

@@ -6,14 +6,14 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 
-/// Percent encoding exactly as signatures need it.
+/// Percent-encodes and decodes URI components as SigV4 requires.
 @Pure
 public final class UriEncoding {
   private static final HexFormat HEX = HexFormat.of().withUpperCase();
 
   private UriEncoding() {}
 
-  /// Everything but letters, digits and `-._~` is encoded; a slash stays only where it divides.
+  /// Encodes everything except letters, digits, `-._~` and optionally `/`.
   public static String encode(String text, boolean keepSlash) {
     var bytes = text.getBytes(StandardCharsets.UTF_8);
     var out = new StringBuilder(bytes.length + 16);
@@ -38,7 +38,7 @@ public final class UriEncoding {
         || c == '~';
   }
 
-  /// The text behind percent signs; it must be UTF-8.
+  /// Decodes percent escapes, which must form valid UTF-8.
   static String decode(String encoded, boolean plusIsSpace) {
     if (encoded.indexOf('%') < 0 && encoded.indexOf('+') < 0 && isAscii(encoded)) {
       return encoded;

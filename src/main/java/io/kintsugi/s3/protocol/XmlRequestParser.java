@@ -14,15 +14,14 @@ import javax.xml.stream.XMLStreamException;
 import javax.xml.stream.XMLStreamReader;
 import org.jspecify.annotations.Nullable;
 
-/// The XML documents that clients send. They are small, their size is bounded before they come
-/// here, and nothing outside of them is ever loaded.
+/// Parses the XML bodies of S3 requests. Callers limit their size. DTDs and external entities are
+/// rejected.
 public final class XmlRequestParser {
   private static final int KEYS_MAX = 1000;
   private static final int PARTS_MAX = 10_000;
   private static final int DEPTH_MAX = 8;
   private static final XMLInputFactory FACTORY = factory();
 
-  /// The keys that one request deletes.
   public record Delete(List<CatalogContract.DeleteKey> keys, boolean quiet) {
     public Delete {
       keys = List.copyOf(keys);
@@ -39,7 +38,7 @@ public final class XmlRequestParser {
     return factory;
   }
 
-  /// The region that a bucket is to be in, or null if the document, or its element, is empty.
+  /// Returns the requested bucket region, or null if none is specified.
   public static @Nullable String location(byte[] document) {
     if (document.length == 0) {
       return null;
@@ -49,7 +48,7 @@ public final class XmlRequestParser {
     return text == null || text.isBlank() ? null : text.strip();
   }
 
-  /// The word that a bucket's versioning is to be set to.
+  /// Returns the requested versioning status, `Enabled` or `Suspended`.
   public static String versioning(byte[] document) {
     var root = new Element("VersioningConfiguration", document);
     var mfaDelete = root.values.get("MfaDelete");
@@ -80,7 +79,7 @@ public final class XmlRequestParser {
       }
       if (object.containsKey("Size") || object.containsKey("LastModifiedTime")) {
         throw S3GatewayException.of(
-            S3ErrorCode.NOT_IMPLEMENTED, "Objects are deleted by their ETag, if at all.");
+            S3ErrorCode.NOT_IMPLEMENTED, "Only ETag conditions are supported for deletes.");
       }
       var etag = object.get("ETag");
       var condition =
@@ -135,8 +134,7 @@ public final class XmlRequestParser {
         S3ErrorCode.INVALID_ARGUMENT, "Part number must be between 1 and 10000.");
   }
 
-  /// A root element, its leaf children, and the leaves of its other children: no document of S3
-  /// that matters here is deeper.
+  /// A root element with two levels of children, which suffices for all supported requests.
   private static final class Element {
     private record Child(String name, Map<String, String> leaves) {}
 

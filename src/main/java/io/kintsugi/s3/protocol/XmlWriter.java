@@ -9,11 +9,11 @@ import java.util.Deque;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/// An XML document being written. Any text can stand in it: what XML 1.0 has no letters for is
-/// written as a numeric reference, as S3 does, so that no key is changed on its way.
+/// Builds an S3 XML response. Like S3, it writes characters that XML 1.0 forbids as numeric
+/// references, so that keys are preserved exactly.
 @Pure
 public final class XmlWriter {
-  /// The name of whoever owns every bucket and object here.
+  /// The owner reported for all buckets and objects.
   static final String OWNER = "kintsugi";
 
   public static final String PROLOGUE = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n";
@@ -27,7 +27,7 @@ public final class XmlWriter {
 
   private XmlWriter() {}
 
-  /// A document whose root stands in the namespace of S3.
+  /// Starts a document in the S3 namespace.
   public static XmlWriter document(String root) {
     var xml = new XmlWriter();
     xml.text.append('<').append(root).append(" xmlns=\"").append(NAMESPACE).append("\">");
@@ -35,7 +35,7 @@ public final class XmlWriter {
     return xml;
   }
 
-  /// An error, whose root stands in no namespace.
+  /// Starts an error document, which has no namespace.
   public static XmlWriter error() {
     var xml = new XmlWriter();
     return xml.open("Error");
@@ -52,7 +52,7 @@ public final class XmlWriter {
     return this;
   }
 
-  /// An element with text, or none where the value is null.
+  /// Adds a text element unless the value is null.
   public XmlWriter put(String element, @Nullable Object value) {
     if (value != null) {
       text.append('<').append(element).append('>');
@@ -62,13 +62,13 @@ public final class XmlWriter {
     return this;
   }
 
-  /// Text within the element that is open.
+  /// Adds text to the current element.
   public XmlWriter text(String value) {
     escape(value);
     return this;
   }
 
-  /// The one grantee there is; the only place where S3 wants an attribute.
+  /// Adds the owner as `Grantee`, the only element that needs attributes.
   public XmlWriter ownerAsGrantee() {
     text.append("<Grantee xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\"")
         .append(" xsi:type=\"CanonicalUser\">");
@@ -95,13 +95,12 @@ public final class XmlWriter {
     }
   }
 
-  /// The finished document.
   @Override
   public String toString() {
     return PROLOGUE + body();
   }
 
-  /// The finished document without its prologue.
+  /// Returns the document without its XML declaration, closing any open elements.
   public String body() {
     var all = new StringBuilder(text);
     open.forEach(element -> all.append("</").append(element).append('>'));

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// The S3 wire format: operations, headers, XML documents, checksums and error codes.
 @NullMarked
 package io.kintsugi.s3.protocol;
 

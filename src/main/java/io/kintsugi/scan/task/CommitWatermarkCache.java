@@ -9,8 +9,8 @@ import java.time.Duration;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
-/// Up to when all that was written is in the rows that are listed from now on. That stays true, so
-/// one answer serves all looks of a second.
+/// Caches the commit watermark for one second. Every write older than the watermark is visible to
+/// later catalog listings, so a stale value is still safe for recording scan coverage.
 public final class CommitWatermarkCache {
   private static final long KEPT_NANOS = Duration.ofSeconds(1).toNanos();
 

@@ -19,24 +19,23 @@ import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// Compares what the catalog says of a leaf with what lies on the origins. It errs to one side
-/// only: what could not be seen is never healthy, and never damage either.
+/// Classifies shards by comparing their catalog rows with the findings of their origins. A shard
+/// that could not be checked is neither healthy nor damaged.
 @Pure
 public final class DamageClassifier {
   private static final String OURS = "ours";
 
   private DamageClassifier() {}
 
-  /// What a look at one leaf of one origin brought.
+  /// The result of checking one partition on one origin.
   ///
-  /// @param trusted the look came to its end and the marker verified after it: what was not seen is
-  ///   not there, and what was seen is this origin's
-  /// @param findings by name
+  /// @param trusted whether the check finished and the origin marker was valid afterwards; only
+  ///     then is an unlisted file missing
+  /// @param findings findings by file name
   record OriginLook(boolean trusted, Map<String, ShardFinding> findings) {
     static final OriginLook NONE = new OriginLook(false, Map.of());
   }
 
-  /// One shard and what is known of it.
   record Shard(
       ShardLocation location,
       ShardStatus evidence,
@@ -54,13 +53,11 @@ public final class DamageClassifier {
           detail);
     }
 
-    /// Whether anything was learnt.
     boolean isJudged() {
       return evidence == ShardStatus.HEALTHY || evidence.isDamage();
     }
   }
 
-  /// One segment and what is known of each of its shards.
   record Judged(SegmentRow row, List<Shard> shards) {
     Judged {
       shards = List.copyOf(shards);
@@ -70,7 +67,7 @@ public final class DamageClassifier {
       return shards.stream().anyMatch(shard -> shard.evidence().isDamage());
     }
 
-    /// Origins of the shards of which nothing was learnt, one for each.
+    /// Returns one origin id for each shard that could not be checked.
     List<String> unjudged() {
       return shards.stream()
           .filter(shard -> !shard.isJudged())
@@ -87,7 +84,6 @@ public final class DamageClassifier {
     }
   }
 
-  /// Where a shard's file lies on its origin.
   static String name(Segment segment, ShardLocation location) {
     return StoragePaths.shard(
         WriteId.parse(segment.writeId()), location.index(), WriteId.parse(location.attemptId()));
@@ -117,32 +113,32 @@ public final class DamageClassifier {
       OriginLook look,
       Depth depth) {
     if (!location.landed()) {
-      return shard(location, ShardStatus.MISSING, "it was never written there");
+      return shard(location, ShardStatus.MISSING, "shard was never written");
     }
     if (origin == null || !isOurs(origin)) {
-      return shard(location, ShardStatus.UNREACHABLE, "its origin cannot be used now");
+      return shard(location, ShardStatus.UNREACHABLE, "origin is unavailable");
     }
     if (!location.incarnation().equals(origin.incarnation())) {
-      return shard(location, ShardStatus.MISSING, "its origin was replaced");
+      return shard(location, ShardStatus.MISSING, "origin was replaced");
     }
     var finding = look.findings().get(name(segment, location));
     if (finding == null) {
       return look.trusted()
-          ? shard(location, ShardStatus.MISSING, "no such name on its origin")
-          : shard(location, ShardStatus.UNREACHABLE, "its origin did not answer to the end");
+          ? shard(location, ShardStatus.MISSING, "file not found on the origin")
+          : shard(location, ShardStatus.UNREACHABLE, "origin did not complete the check");
     }
     var found = weigh(segment, location, finding, depth);
-    // Damage seen while the marker did not verify may be another disk's.
+    // Without a valid marker, the finding may come from a different disk.
     return found.evidence().isDamage() && !look.trusted()
-        ? shard(location, ShardStatus.UNREACHABLE, "its origin was not proven to be ours")
+        ? shard(location, ShardStatus.UNREACHABLE, "origin marker could not be verified")
         : found;
   }
 
-  /// What one finding says of the shard that the catalog expects.
+  /// Compares a finding with the size and footer hash in the catalog.
   static Shard weigh(Segment segment, ShardLocation location, ShardFinding finding, Depth depth) {
     var detail = detail(location, finding);
     if (finding.evidence() != ShardStatus.HEALTHY) {
-      // A shard cut off within its blocks has lost more than its manifest.
+      // A shard truncated within its blocks has lost more than its manifest.
       boolean blocksThere =
           finding.manifestOnly()
               || finding.sizeBytes() == segment.shardBytes() - segment.footerBytes();
@@ -157,14 +153,14 @@ public final class DamageClassifier {
       return shard(
           location,
           ShardStatus.CORRUPT,
-          "it has " + finding.sizeBytes() + " bytes and should have " + segment.shardBytes());
+          "size is " + finding.sizeBytes() + " bytes, expected " + segment.shardBytes());
     }
     if (depth == Depth.QUICK) {
       return shard(location, ShardStatus.HEALTHY, detail);
     }
     var footer = finding.footerSha256();
     if (footer == null) {
-      return shard(location, ShardStatus.UNKNOWN, "its footer was not read");
+      return shard(location, ShardStatus.UNKNOWN, "footer was not read");
     }
     return footer.equals(segment.footerSha256())
         ? shard(location, ShardStatus.HEALTHY, detail)
@@ -173,10 +169,10 @@ public final class DamageClassifier {
             ShardStatus.CORRUPT,
             depth != Depth.NORMAL,
             false,
-            "its footer is not the one that was committed");
+            "footer does not match the committed hash");
   }
 
-  /// What was found, with the pack in which.
+  /// Appends the pack position to the finding's detail.
   private static String detail(ShardLocation location, ShardFinding finding) {
     var detail = finding.detail() == null ? "" : finding.detail();
     var packed = location.packed();
@@ -185,7 +181,7 @@ public final class DamageClassifier {
         : detail + " (" + packed.pack() + " at " + packed.offset() + ")";
   }
 
-  /// Names that lie in a leaf of an origin and that no row there points to, ascending.
+  /// Returns the sorted names of files that no catalog row references.
   static List<String> unreferenced(String originId, List<SegmentRow> rows, OriginLook look) {
     var known = new HashSet<String>();
     for (var row : rows) {
@@ -201,8 +197,7 @@ public final class DamageClassifier {
         .toList();
   }
 
-  /// Origins on which every shard that the rows expect was judged by a look that can be trusted:
-  /// only they count as covered.
+  /// Returns the origins whose findings are trusted and conclusive for every expected shard.
   static List<String> covered(List<Judged> judged, Map<String, OriginLook> looks) {
     Set<String> open = new HashSet<>();
     for (var segment : judged) {
@@ -219,8 +214,8 @@ public final class DamageClassifier {
             .toList();
   }
 
-  /// How a look that the catalog's present row puts right must be read: shards that moved since
-  /// have the new location and are unknown until somebody looks there.
+  /// Applies the current catalog row. Shards that have moved become UNKNOWN until they are checked
+  /// again.
   static Judged refresh(Judged judged, SegmentRow present) {
     var shards = new ArrayList<Shard>();
     for (var location : present.segment().locations()) {
@@ -228,7 +223,7 @@ public final class DamageClassifier {
           judged.shards().stream()
               .filter(shard -> isSamePlace(shard.location(), location))
               .findFirst();
-      shards.add(known.orElseGet(() -> shard(location, ShardStatus.UNKNOWN, "it has just moved")));
+      shards.add(known.orElseGet(() -> shard(location, ShardStatus.UNKNOWN, "shard was moved during the scan")));
     }
     return new Judged(present, shards);
   }

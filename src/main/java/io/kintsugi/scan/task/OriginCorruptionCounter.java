@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/// Counts by origin how shards that rows expect there were found. Only what was read tells anything
-/// of whether an origin is to be trusted: what is missing, or was out of reach, is not counted.
+/// Counts verified and corrupt shards per origin, as input for safe mode. Missing and unreachable
+/// shards are excluded because they do not show whether an origin corrupts data.
 final class OriginCorruptionCounter {
   private final Map<String, Verdict> byOrigin = new TreeMap<>();
 

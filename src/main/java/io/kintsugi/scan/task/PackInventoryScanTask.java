@@ -20,9 +20,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// One look at all packs of one origin by their names and sizes: a pack that is as long as its last
-/// shard needs holds all of them, as far as names and sizes can tell. The shards of another are
-/// looked at one by one.
+/// Quick-scans all packs of one origin by name and size. A pack passes if it is long enough to
+/// contain its last live record; otherwise its records are checked individually.
 final class PackInventoryScanTask implements ScanTask {
   private static final Logger LOG = LoggerFactory.getLogger(PackInventoryScanTask.class);
   private static final int NAMES_PER_PAGE = 64;
@@ -56,7 +55,7 @@ final class PackInventoryScanTask implements ScanTask {
         })
         .compose(found -> {
           origins = found;
-          // Rows first: what they speak of is there before them.
+          // Read the catalog first: every record it lists is already on the origin.
           return sumUp(null);
         })
         .compose(_ -> listPacks())
@@ -86,7 +85,7 @@ final class PackInventoryScanTask implements ScanTask {
         });
   }
 
-  /// What lies there; null if that cannot be told.
+  /// Returns the origin's packs by name, or null if they cannot be listed.
   private Future<@Nullable Map<String, Pack>> listPacks() {
     var origin = origins.get(originId);
     var incarnation = origin == null ? null : origin.incarnation();
@@ -106,7 +105,7 @@ final class PackInventoryScanTask implements ScanTask {
           LOG.atWarn()
               .addKeyValue("task", errand.scanId())
               .addKeyValue("code", KintsugiException.from(cause).code())
-              .log("packs unknown origin={}: {}", originId, KintsugiException.from(cause).text());
+              .log("Failed to list packs origin={} error={}", originId, KintsugiException.from(cause).text());
           return null;
         });
   }

@@ -19,8 +19,8 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Goes through the live shards of one pack, page by page, in the order in which they lie there. It
-/// holds one page, and hands over the issues of each.
+/// Verifies the live records of one pack in offset order, holding one catalog page in memory at a
+/// time.
 final class PackPageScanner {
   private static final int ROWS_PER_PAGE = 1024;
 
@@ -53,12 +53,12 @@ final class PackPageScanner {
     records.cancel();
   }
 
-  /// How far it has come, in bytes of the pack.
+  /// Returns the byte offset reached in the pack.
   long lastOffset() {
     return lastOffset;
   }
 
-  /// Whether all that lives in the pack was judged.
+  /// Returns whether every live record was checked conclusively.
   boolean isCovered() {
     return whole && figures.unreachable() == 0;
   }
@@ -123,7 +123,6 @@ final class PackPageScanner {
         });
   }
 
-  /// No more rows than there may be objects.
   private List<RecordRow> within(List<RecordRow> rows) {
     if (objectsLeft == null) {
       return rows;
@@ -153,15 +152,15 @@ final class PackPageScanner {
         WriteId.parse(row.writeId()), row.shardIndex(), WriteId.parse(row.attemptId()));
   }
 
-  /// What can be said of a shard by its row alone; null: it must be looked at.
+  /// Derives a finding without I/O, or returns null if the record must be verified.
   private @Nullable ShardFinding withoutLooking(RecordRow row) {
     var origin = origins.get(extent.originId());
     if (origin == null || !DamageClassifier.isOurs(origin)) {
-      return finding(row, ShardStatus.UNREACHABLE, "its origin cannot be used now");
+      return finding(row, ShardStatus.UNREACHABLE, "origin is unavailable");
     }
     return row.incarnation().equals(origin.incarnation())
         ? null
-        : finding(row, ShardStatus.MISSING, "its origin was replaced");
+        : finding(row, ShardStatus.MISSING, "origin was replaced");
   }
 
   private static ShardFinding finding(RecordRow row, ShardStatus evidence, String detail) {
@@ -188,8 +187,9 @@ final class PackPageScanner {
         });
   }
 
-  /// Every pack with a damaged shard of a segment tells of it, for the others may have been passed
-  /// before it was damaged; the catalog keeps one issue. It is counted where the first of them is.
+  /// Every pack with a damaged copy records the issue, because the other packs may have been
+  /// scanned before the damage occurred. The catalog deduplicates. Only the pack of the first
+  /// damaged copy counts and publishes it.
   private void tell(Judged judged) {
     var found = ScanIssueFactory.of(judged, errand.env().clock().instant());
     errand.found().accept(found);
@@ -199,7 +199,7 @@ final class PackPageScanner {
     }
   }
 
-  /// Whoever looks at records answers only of those that are not healthy.
+  /// Origins report only unhealthy records.
   private OriginCorruptionCounter verdicts(
       List<RecordRow> rows, Map<String, ShardFinding> findings) {
     var verdicts = new OriginCorruptionCounter();

@@ -7,9 +7,9 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// One look at one pack of one origin.
+/// Scans one pack on one origin and records its coverage in the catalog.
 final class PackScanTask implements ScanTask {
-  /// Packs are not much longer than this.
+  /// Used only to estimate progress.
   private static final double PACK_BYTES = 64L << 20;
 
   private final ScanTaskContext errand;

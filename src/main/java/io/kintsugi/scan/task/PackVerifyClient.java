@@ -18,14 +18,14 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Has shards in packs looked at, so many at once that the answer comes in time. An origin that did
-/// not answer once is not asked again; of what it was not asked about nothing is known.
+/// Requests verification of packed records in batches small enough to finish before the request
+/// timeout. After an origin fails once, its remaining records are reported as unreachable.
 final class PackVerifyClient {
   private static final Logger LOG = LoggerFactory.getLogger(PackVerifyClient.class);
   private static final int REQUEST_RECORDS_MAX = 1024;
   private static final long REQUEST_BYTES_MAX = 32L << 20;
 
-  /// A question at the slowest pace takes so long; its answer may take four times as much.
+  /// Target duration of a rate-limited request, a quarter of its timeout.
   private static final long REQUEST_SECONDS = 30;
 
   private final ScanTaskContext errand;
@@ -45,10 +45,9 @@ final class PackVerifyClient {
     return readBytes;
   }
 
-  /// A shard, and the pack in which it should lie.
   record Wanted(String originId, String incarnation, String pack, ExpectedRecord record) {}
 
-  /// What is wrong with shards of any packs, by name; it fails only when it is called off.
+  /// Returns the findings for unhealthy records, by name. Fails only if cancelled.
   Future<Map<String, ShardFinding>> look(List<Wanted> wanted, long bytesPerSecond) {
     var found = new HashMap<String, ShardFinding>();
     Future<Void> done = Future.succeededFuture();
@@ -102,7 +101,7 @@ final class PackVerifyClient {
     }
     var first = wanted.getFirst();
     if (broken.contains(first.originId())) {
-      return Future.succeededFuture(unreachable(wanted, "not asked after it did not answer"));
+      return Future.succeededFuture(unreachable(wanted, "skipped after an earlier request to the origin failed"));
     }
     var request =
         new VerifyRecords(
@@ -122,12 +121,12 @@ final class PackVerifyClient {
               .addKeyValue("task", errand.scanId())
               .addKeyValue("code", failure.code())
               .log(
-                  "look broke off origin={} pack={}: {}",
+                  "Pack verification failed origin={} pack={} error={}",
                   first.originId(),
                   first.pack(),
                   failure.text());
           broken.add(first.originId());
-          return unreachable(wanted, "its origin did not answer: " + failure.text());
+          return unreachable(wanted, "origin request failed: " + failure.text());
         });
   }
 
@@ -136,9 +135,9 @@ final class PackVerifyClient {
     if (response.markerVerified()) {
       return response.findings();
     }
-    // What was seen may be another disk's, the good as well as the bad.
+    // Without a valid marker, all findings may come from a different disk.
     broken.add(wanted.getFirst().originId());
-    return unreachable(wanted, "its origin was not proven to be ours");
+    return unreachable(wanted, "origin marker could not be verified");
   }
 
   private static List<ShardFinding> unreachable(List<Wanted> wanted, String why) {

@@ -24,8 +24,8 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Judges whole segments of which one shard in a pack was found wanting: how bad that is depends on
-/// the others, wherever they lie.
+/// Checks the other shards of segments with a damaged packed copy, since they determine the
+/// severity.
 final class PackedSegmentChecker {
   private static final Comparator<PackVerifyClient.Wanted> BY_PLACE =
       Comparator.comparing(PackVerifyClient.Wanted::originId)
@@ -43,10 +43,9 @@ final class PackedSegmentChecker {
     this.records = records;
   }
 
-  /// What is known of segments, by the rows of now: one that died meanwhile is left out, and what a
-  /// heal has moved is looked at where it is.
+  /// Assesses the segments against their current catalog rows, omitting deleted ones.
   ///
-  /// @param known what was found already, by name
+  /// @param knownFindings findings that need no new check, by name
   Future<List<Judged>> judge(List<String> writeIds, Map<String, ShardFinding> known) {
     return errand
         .env()
@@ -60,7 +59,7 @@ final class PackedSegmentChecker {
         });
   }
 
-  /// Looks at those shards of segments that lie in packs, and adds what is found, the good too.
+  /// Adds a finding for every packed shard, including the healthy ones.
   Future<Void> lookAtPacks(List<SegmentRow> rows, Map<String, ShardFinding> findings) {
     var wanted = new ArrayList<PackVerifyClient.Wanted>();
     for (var row : rows) {
@@ -105,7 +104,7 @@ final class PackedSegmentChecker {
             segment.footerSha256()));
   }
 
-  /// The origin tells only of what is wrong, and has compared the footers already.
+  /// The origin compares footers itself and reports only unhealthy records.
   private static ShardFinding sound(Segment segment, ShardLocation location) {
     return new ShardFinding(
         DamageClassifier.name(segment, location),
@@ -169,7 +168,7 @@ final class PackedSegmentChecker {
     return new Judged(row, shards);
   }
 
-  /// The pack in which the first of the damaged shards lies; null: it has a file, or should.
+  /// Returns null if the first damaged shard is not packed.
   static @Nullable ScanUnit firstDamaged(Judged judged) {
     for (var shard : judged.shards()) {
       if (shard.evidence().isDamage()) {

@@ -23,11 +23,11 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Has one leaf of one origin looked at, and gathers the findings as they stream in.
+/// Requests verification of one partition on one origin and collects the streamed findings.
 final class PartitionFindingsReader {
   private static final Logger LOG = LoggerFactory.getLogger(PartitionFindingsReader.class);
 
-  /// Only the last line of a look has this field.
+  /// Only the last line of the stream has this field.
   private static final String END_MARK = "\"end\":true";
 
   private final RuntimeEnvironment env;
@@ -46,9 +46,9 @@ final class PartitionFindingsReader {
     source = env.streams().await(StreamTransport.SHARD_WINDOW_BYTES);
   }
 
-  /// Looks. It never fails: a look that does not come to its end is one that cannot be trusted.
+  /// Never fails; an incomplete stream yields untrusted findings.
   Future<OriginLook> read(String leaf, Depth depth, long bytesPerSecond) {
-    // Handlers stand before the question: the bytes may be quicker than the answer.
+    // Attach the handlers first, because data may arrive before the response.
     RecordParser.newDelimited("\n", source)
         .exceptionHandler(this::broken)
         .endHandler(_ -> finish())
@@ -73,7 +73,7 @@ final class PartitionFindingsReader {
   }
 
   void cancel() {
-    source.cancel(KintsugiException.of(FailureCode.CANCELLED, "the look was called off"));
+    source.cancel(KintsugiException.of(FailureCode.CANCELLED, "Scan task was cancelled"));
     finish();
   }
 
@@ -91,7 +91,7 @@ final class PartitionFindingsReader {
         findings.put(finding.name(), finding);
       }
     } catch (IllegalArgumentException e) {
-      source.cancel(KintsugiException.of(FailureCode.INTERNAL_ERROR, "an unreadable finding"));
+      source.cancel(KintsugiException.of(FailureCode.INTERNAL_ERROR, "Cannot parse a finding from the origin"));
       broken(e);
     }
   }
@@ -102,7 +102,7 @@ final class PartitionFindingsReader {
         .addKeyValue("task", scanId)
         .addKeyValue("code", KintsugiException.from(cause).code())
         .log(
-            "look broke off origin={}: {}",
+            "Partition verification failed origin={} error={}",
             origin.originId(),
             KintsugiException.from(cause).text());
     finish();

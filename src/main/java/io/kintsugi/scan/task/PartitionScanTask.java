@@ -27,8 +27,8 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// One look at one leaf, everywhere: rows first, then what lies on every origin, then what follows
-/// from the two.
+/// Scans one partition (a directory of shard files) across all origins: reads its catalog rows,
+/// verifies the files, then reports damage, coverage and orphans.
 final class PartitionScanTask implements ScanTask {
   private static final int ROWS_PER_PAGE = 1000;
   private static final int NAMES_PER_NOTE = 1000;
@@ -135,8 +135,7 @@ final class PartitionScanTask implements ScanTask {
     return Future.all(pending).mapEmpty();
   }
 
-  /// Of a segment that has a file here some shards may lie in packs, as after a write in which one
-  /// did not land.
+  /// A segment can have both file and packed locations, for example after a partially failed write.
   private Future<Void> lookAtPacks() {
     if (cancelled) {
       return ScanTaskContext.calledOff();
@@ -165,7 +164,6 @@ final class PartitionScanTask implements ScanTask {
     }
   }
 
-  /// What was seen of files and of what lies in packs.
   private Map<String, OriginLook> all() {
     var all = new HashMap<>(looks);
     inPacks.forEach((originId, found) -> {
@@ -198,7 +196,6 @@ final class PartitionScanTask implements ScanTask {
                 .map(orphans -> sumUp(confirmed, wanted, orphans)));
   }
 
-  /// Write ids of the rows that this scan is about.
   private Set<String> wanted() {
     var wanted = new HashSet<String>();
     long objects = 0;
@@ -215,14 +212,14 @@ final class PartitionScanTask implements ScanTask {
     return row.versionId() != null && row.segment().ordinal() == 0 && isCountedHere(row);
   }
 
-  /// A segment is counted where its first shard lies.
+  /// A segment is counted by the scan unit that holds its first shard.
   private static boolean isCountedHere(SegmentRow row) {
     return row.segment().locations().stream()
         .noneMatch(at -> at.index() == 0 && at.packed() != null);
   }
 
-  /// A heal may have moved a shard since the rows were read: before anything is called damaged the
-  /// catalog is asked again, and what moved is looked at where it is now.
+  /// A heal may have moved a shard since the rows were read. Rereads them before reporting damage
+  /// and verifies moved shards at their new location.
   private Future<List<Judged>> confirm(List<Judged> judged) {
     if (judged.stream().noneMatch(Judged::isDamaged)) {
       return Future.succeededFuture(judged);
@@ -283,7 +280,7 @@ final class PartitionScanTask implements ScanTask {
                 KintsugiException.from(cause).text()));
   }
 
-  /// Of files; what lies in packs is counted by the looks at those.
+  /// Counts files only; pack tasks count the packed shards.
   private static OriginCorruptionCounter verdicts(List<Judged> judged) {
     var verdicts = new OriginCorruptionCounter();
     for (var segment : judged) {

@@ -2,26 +2,25 @@ package io.kintsugi.scan.task;
 
 import io.kintsugi.core.Pure;
 
-/// Shares the bandwidth that scanning may take among the looks at leaves, so that all together
-/// never take more.
+/// Divides the scan bandwidth limit among concurrent scan tasks.
 @Pure
 public final class ScanBandwidthAllocator {
   public static final long UNLIMITED = 0;
 
-  /// No share now: a running look must end first.
+  /// No bandwidth is available until a running task ends.
   public static final long NONE = -1;
 
-  /// A share below this fraction of the limit is not worth starting with.
+  /// A task does not start while less than 1/64 of the limit is available.
   private static final int SMALLEST_SHARE = 64;
 
   private ScanBandwidthAllocator() {}
 
-  /// Bytes a second for the next look.
+  /// Returns the bytes per second for the next task, [#UNLIMITED] or [#NONE].
   ///
-  /// @param limitBytes of all looks together, 0 for no limit
-  /// @param takenBytes given to the looks that run
-  /// @param freeSlots how many more looks may run, this one included
-  /// @param waiting how many leaves wait for one, this one included
+  /// @param limitBytes bytes per second for all tasks, or 0 for no limit
+  /// @param allocatedBytes bytes per second held by running tasks
+  /// @param freeSlots tasks that may still start, including this one
+  /// @param pendingUnits units that have not started, including this one
   public static long share(long limitBytes, long takenBytes, int freeSlots, int waiting) {
     if (limitBytes == 0) {
       return UNLIMITED;
@@ -33,7 +32,7 @@ public final class ScanBandwidthAllocator {
     return Math.max(1, left / Math.max(1, Math.min(freeSlots, waiting)));
   }
 
-  /// What each of the origins of one leaf gets of its share.
+  /// Splits a task's share evenly across origins.
   static long perOrigin(long shareBytes, int origins) {
     return shareBytes == UNLIMITED ? UNLIMITED : Math.max(1, shareBytes / Math.max(1, origins));
   }

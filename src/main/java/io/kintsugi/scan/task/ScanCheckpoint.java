@@ -5,15 +5,15 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Where a scan is, as it is kept with the scan: who finds it can go on from here.
+/// The position from which a scan resumes. Stored as JSON in the catalog.
 ///
-/// @param begun its leaves were known once
-/// @param first leaves that are walked before all others, because a priority bucket lies there
-/// @param leaf the last leaf up to which everything was looked at; null before the first
-/// @param inFirst whether that leaf is one of `first`
-/// @param fraction 0 to 1
-/// @param incarnations of the origins when the walk began
-/// @param reason why it ended, if not by coming to the end
+/// @param started whether the units have been listed at least once
+/// @param priorityUnits units scanned first because they hold data of a priority bucket
+/// @param lastUnit the end of the contiguous run of finished units, or null
+/// @param inPriorityUnits whether `lastUnit` is a priority unit
+/// @param fraction progress from 0 to 1
+/// @param incarnations the origin incarnations when the scan started
+/// @param reason why the scan ended early, or null
 @Pure
 public record ScanCheckpoint(
     boolean begun,
@@ -33,7 +33,6 @@ public record ScanCheckpoint(
     incarnations = Map.copyOf(incarnations);
   }
 
-  /// Before the first leaf of so many objects.
   public static ScanCheckpoint start(long objectsTotal) {
     return new ScanCheckpoint(
         false, List.of(), null, false, ScanCounters.NONE, objectsTotal, 0, 0, Map.of(), null);

@@ -5,12 +5,12 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// What was done so far, in numbers that add up.
+/// Additive progress counters of a scan or scan task.
 ///
-/// @param bytes logical bytes of the segments that were judged
-/// @param physicalBytes read from origins
-/// @param unreachable shards that could not be judged
-/// @param unreachableOrigins where they lie; null in what was kept before this was known
+/// @param bytes logical size of the checked segments
+/// @param physicalBytes bytes read from origins
+/// @param unreachable shards that could not be checked
+/// @param unreachableOrigins the origins of those shards; null in older checkpoints
 @Pure
 public record ScanCounters(
     long objects,

@@ -4,23 +4,20 @@ import io.kintsugi.contract.ScanContract.Progress;
 import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.core.Pure;
 
-/// How fast a scan goes and how long it will take.
+/// Computes scan progress and estimates scan duration.
 @Pure
 public final class ScanEstimator {
-  /// What one node looks at where nothing better is known.
+  /// Assumed throughput of one node, for estimates made before a scan starts.
   private static final long QUICK_OBJECTS_PER_SECOND = 20_000;
 
   private static final long NORMAL_OBJECTS_PER_SECOND = 1_000;
   private static final long DEEP_BYTES_PER_SECOND = 200_000_000;
 
-  /// A scan that has not completed never shows 100.
   private static final double ALMOST_ALL_PERCENT = 99.9;
 
   private ScanEstimator() {}
 
-  /// How a scan stands.
-  ///
-  /// @param fraction of the way, 0 to 1
+  /// @param fraction progress from 0 to 1
   public static Progress progress(
       ScanCounters figures,
       double fraction,
@@ -48,9 +45,7 @@ public final class ScanEstimator {
         figures.unreachable());
   }
 
-  /// How long a scan of so much will take.
-  ///
-  /// @param limitBytesPerSecond 0: none
+  /// @param limitBytesPerSecond the bandwidth limit, or 0 for none
   public static long durationMillis(
       Depth depth, long objects, long bytes, long limitBytesPerSecond) {
     return switch (depth) {

@@ -21,12 +21,12 @@ import java.util.TreeSet;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/// What is told to people of damaged segments and of names that belong to nobody.
+/// Builds the user-facing issues for damaged segments and orphan files.
 @Pure
 final class ScanIssueFactory {
   private ScanIssueFactory() {}
 
-  /// The issues of one segment: one per kind of damage, or one that says it cannot be rebuilt.
+  /// Returns one issue per damage type, or a single UNRECOVERABLE issue.
   static List<Issue> of(Judged judged, Instant now) {
     if (!judged.isDamaged()) {
       return List.of();
@@ -57,9 +57,9 @@ final class ScanIssueFactory {
           IssueType.MISSING_MANIFEST,
           IssueType.CORRUPT_MANIFEST);
 
-  /// One issue per write (or foreign name) whose shards lie in a leaf and belong to nobody.
+  /// Returns one issue per write id, or per file if its name is not a shard name.
   ///
-  /// @param orphans names by origin
+  /// @param orphans file names by origin id
   static List<Issue> ofOrphans(Map<String, List<String>> orphans, Instant now) {
     var places = new TreeMap<String, TreeSet<String>>();
     var counts = new TreeMap<String, Integer>();
@@ -103,7 +103,7 @@ final class ScanIssueFactory {
       }
     }
     var description =
-        "Only %d of the %d shards it takes are left: %s"
+        "Only %d of the %d required shards are left: %s"
             .formatted(usable, layout.k(), String.join(", ", told));
     return issue(judged.row(), IssueType.UNRECOVERABLE, Severity.CRITICAL, description, now);
   }
@@ -131,7 +131,6 @@ final class ScanIssueFactory {
     };
   }
 
-  /// The packs in which those that are hit should lie, if they do in any.
   private static String packs(List<Shard> hit) {
     var places =
         hit.stream()
@@ -144,7 +143,7 @@ final class ScanIssueFactory {
     return places.isEmpty() ? "" : " (" + String.join(", ", places) + ")";
   }
 
-  /// `1 data shard`, `2 corrupt shards (1 data, 1 parity)`, `1 copy`.
+  /// Examples: `1 data shard`, `2 corrupt shards (1 data, 1 parity)`, `1 copy`.
   private static String count(List<Shard> hit, ErasureLayout layout, String adjective) {
     int all = (int) hit.stream().map(shard -> shard.location().index()).distinct().count();
     if (layout.k() == 1) {

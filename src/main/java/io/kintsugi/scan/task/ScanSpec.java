@@ -8,11 +8,11 @@ import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/// What a scan is to look at, as it was asked for; kept as JSON with the scan.
+/// The scope and mode of a scan. Stored as JSON in the catalog.
 ///
 /// @param mode Quick, Normal or Deep
-/// @param buckets empty: all
-/// @param cause asked, interval or replace
+/// @param buckets the buckets to scan, or empty for all
+/// @param cause `asked` (on demand), `interval` or `replace`
 @Pure
 public record ScanSpec(
     String strategy,
@@ -26,7 +26,7 @@ public record ScanSpec(
   public static final String INTERVAL = "interval";
   public static final String REPLACE = "replace";
 
-  /// The ways to choose what a scan looks at that only have a name so far.
+  /// Strategies that the API defines but that are not implemented.
   public static final List<String> LATER_STRATEGIES = List.of("Incremental", "Smart", "Targeted");
 
   static final List<String> MODES = List.of("Quick", "Normal", "Deep");
@@ -35,12 +35,11 @@ public record ScanSpec(
     buckets = List.copyOf(buckets);
   }
 
-  /// A scan of the whole store.
   public static ScanSpec whole(String mode, boolean includeSystemObjects, String cause) {
     return new ScanSpec(FULL, mode, List.of(), includeSystemObjects, null, cause);
   }
 
-  /// The mode by its word in any case, or null.
+  /// Returns the canonical spelling of a mode, or null if it is unknown.
   public static @Nullable String mode(String word) {
     for (String mode : MODES) {
       if (mode.equalsIgnoreCase(word)) {
@@ -54,12 +53,11 @@ public record ScanSpec(
     return Depth.valueOf(mode.toUpperCase(Locale.ROOT));
   }
 
-  /// How coverage of this depth is called.
+  /// Returns the depth name used in the catalog's coverage records.
   String depthWord() {
     return mode.toLowerCase(Locale.ROOT);
   }
 
-  /// Whether a completed scan of this plan has looked at everything.
   public boolean isWhole() {
     return buckets.isEmpty() && maxObjects == null;
   }

@@ -11,9 +11,10 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/// One scan as a state machine: which leaf is looked at next, and how it stands. A leaf is any
-/// [ScanUnit] here. Several may be looked at at once; the bookmark only passes one when it and all
-/// before it are done.
+/// The immutable state of a scan and its transitions; decides which [ScanUnit] runs next.
+///
+/// Units run concurrently and may finish out of order. The checkpoint advances past a unit only
+/// when all earlier units have finished too.
 @Pure
 public sealed interface ScanStateMachine {
   String STARTED = "Started";
@@ -23,20 +24,18 @@ public sealed interface ScanStateMachine {
   String CANCELLED = "Cancelled";
   String FAILED = "Failed";
 
-  /// Asked for, or found open at the start of the process: its leaves are not known yet.
+  /// The scan was created or restored, and its units have not been listed yet.
   record Waiting(ScanCheckpoint from) implements ScanStateMachine {}
 
-  /// On its way.
+  /// The scan is working through its units. Positions are indexes into `units`.
   ///
-  /// @param from where this walk began
-  /// @param leaves in the order they are walked
-  /// @param firstCount how many of them are walked first
-  /// @param reached all leaves before this position are done
-  /// @param next the first position that was never started
-  /// @param running positions being looked at
-  /// @param again positions whose look was broken off
-  /// @param ahead what was found at positions beyond `reached`
-  /// @param done what was found up to `reached`, with all earlier walks
+  /// @param checkpoint where this run started
+  /// @param priorityCount the number of priority units at the start of `units`
+  /// @param completedPrefix all units before this position are finished
+  /// @param nextPosition the first position that has never been started
+  /// @param requeued positions whose task was aborted
+  /// @param completedAhead counters of finished units after the completed prefix
+  /// @param prefixCounters counters of the completed prefix, including earlier runs
   record Walking(
       ScanCheckpoint from,
       List<String> leaves,
@@ -48,7 +47,6 @@ public sealed interface ScanStateMachine {
       SortedMap<Integer, ScanCounters> ahead,
       ScanCounters done)
       implements ScanStateMachine {
-    /// All that was found, in order or not.
     public ScanCounters found() {
       var sum = done;
       for (var more : ahead.values()) {
@@ -57,7 +55,6 @@ public sealed interface ScanStateMachine {
       return sum;
     }
 
-    /// Leaves that nobody looks at yet.
     public int left() {
       return leaves.size() - next + again.size();
     }
@@ -65,19 +62,17 @@ public sealed interface ScanStateMachine {
 
   record Paused(ScanStateMachine of) implements ScanStateMachine {}
 
-  /// Over, with the word for how.
   record Ended(String status, ScanCheckpoint at) implements ScanStateMachine {}
 
-  /// What to do next, and the state to keep.
   record Step(Walking next, Action action) {}
 
   sealed interface Action {
-    /// Look at this extent.
+    /// Scan this unit.
     ///
-    /// @param objectsLeft look at no more objects than this; null: at all
+    /// @param objectsLeft the remaining object limit, or null for none
     record Look(int position, String extent, @Nullable Long objectsLeft) implements Action {}
 
-    /// Nothing to start until a running look ends.
+    /// Nothing can start until a running task ends.
     record Wait() implements Action {}
 
     record Finish() implements Action {}
@@ -92,10 +87,10 @@ public sealed interface ScanStateMachine {
     };
   }
 
-  /// The walk, now that it is known where something lies.
+  /// Starts or resumes a scan.
   ///
-  /// @param leaves that exist, ascending
-  /// @param priority those among them to be walked first; only heeded by a walk that begins
+  /// @param units all existing units, sorted
+  /// @param priority the units to scan first; ignored when resuming
   static Walking begin(
       ScanCheckpoint from,
       List<String> leaves,
@@ -148,8 +143,8 @@ public sealed interface ScanStateMachine {
     return position;
   }
 
-  /// Decides what is done next. With a limit of objects, one leaf is looked at at a time, because
-  /// only its end tells how many are left.
+  /// With an object limit, units run one at a time because the remaining limit is known only after
+  /// each finishes.
   static Step next(Walking walk, @Nullable Long maxObjects) {
     Long left = maxObjects == null ? null : (Long) (maxObjects - walk.found().objects());
     boolean enough = left != null && left <= 0;
@@ -175,7 +170,6 @@ public sealed interface ScanStateMachine {
     return new Step(started, new Action.Look(position, walk.leaves().get(position), left));
   }
 
-  /// A leaf was looked at.
   static Walking looked(Walking walk, int position, ScanCounters found) {
     var ahead = new TreeMap<>(walk.ahead());
     ahead.put(position, found);
@@ -197,7 +191,6 @@ public sealed interface ScanStateMachine {
         done);
   }
 
-  /// A look was broken off: the leaf is looked at again.
   static Walking dropped(Walking walk, int position) {
     return new Walking(
         walk.from(),
@@ -211,7 +204,7 @@ public sealed interface ScanStateMachine {
         walk.done());
   }
 
-  /// The same without its looks, which the shell has broken off.
+  /// Requeues all running units. The caller cancels their tasks.
   static ScanStateMachine still(ScanStateMachine tour) {
     return switch (tour) {
       case Walking walk -> {
@@ -250,7 +243,6 @@ public sealed interface ScanStateMachine {
     return new Ended(status, reason == null ? at : at.because(reason));
   }
 
-  /// Where this tour could be taken up again.
   static ScanCheckpoint bookmark(ScanStateMachine tour, long activeMillis) {
     return switch (tour) {
       case Waiting(var from) -> from;
@@ -260,7 +252,7 @@ public sealed interface ScanStateMachine {
     };
   }
 
-  /// How much of the way is behind, 0 to 1.
+  /// Returns the finished fraction of the units, from 0 to 1.
   static double fraction(Walking walk) {
     return walk.leaves().isEmpty()
         ? 0

@@ -4,19 +4,17 @@ import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.vertx.core.Future;
 import java.util.List;
 
-/// One look of a scan at one extent. Everything it does may be done again, so a look that broke off
-/// is just repeated.
+/// Scans one [ScanUnit]. Tasks are idempotent, so an aborted task is simply run again.
 public interface ScanTask {
-  /// What a look brought.
+  /// The result of a task.
   ///
-  /// @param issues but for those that were handed over on the way
+  /// @param issues issues that were not already passed to the context during the run
   record Outcome(ScanCounters figures, List<Issue> issues) {
     public Outcome {
       issues = List.copyOf(issues);
     }
   }
 
-  /// A look that has not begun.
   static ScanTask of(ScanTaskContext errand, ScanStateMachine.Action.Look task) {
     return switch (ScanUnit.parse(task.extent())) {
       case ScanUnit.Leaf(var leaf) -> new PartitionScanTask(errand, leaf, task.objectsLeft());
@@ -28,10 +26,10 @@ public interface ScanTask {
 
   Future<Outcome> run();
 
-  /// Breaks off as soon as possible; what was found until then is forgotten.
+  /// Stops as soon as possible and discards the partial result.
   void cancel();
 
-  /// How much of the extent was seen, 0 to 1.
+  /// Returns the progress within the unit, from 0 to 1.
   double fraction();
 
   long shareBytesPerSecond();

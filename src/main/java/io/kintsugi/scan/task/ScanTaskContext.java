@@ -25,11 +25,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 
-/// For which scan a look is made, and what all looks do alike.
+/// The parameters of a scan task and the reporting operations common to all task types.
 ///
-/// @param shareBytesPerSecond what the look may read, 0 for no limit
-/// @param horizon what of the rows counts as looked at
-/// @param found takes issues that a long look finds before it ends
+/// @param shareBytesPerSecond the task's read limit, or 0 for none
+/// @param watermark supplies the time up to which the task records coverage
+/// @param issueSink receives issues while a long task is still running
 public record ScanTaskContext(
     RuntimeEnvironment env,
     String scanId,
@@ -43,7 +43,6 @@ public record ScanTaskContext(
     return plan.depth();
   }
 
-  /// The origins as they are now, by id.
   Future<Map<String, OriginState>> origins() {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
@@ -54,7 +53,7 @@ public record ScanTaskContext(
         });
   }
 
-  /// Puts damage into the queue.
+  /// Queues the damaged shards for healing.
   Future<Void> report(List<Judged> judged) {
     var pages = new ArrayList<List<Damage>>();
     var page = new ArrayList<Damage>();
@@ -86,7 +85,7 @@ public record ScanTaskContext(
         });
   }
 
-  /// Says how the shards of each origin were found that were read, and not only seen.
+  /// Stores per-origin corruption counts. Quick scans read no data and store none.
   Future<Void> note(OriginCorruptionCounter verdicts) {
     var list = verdicts.list();
     return depth() == Depth.QUICK || list.isEmpty()
@@ -94,7 +93,6 @@ public record ScanTaskContext(
         : env.bus().request(CatalogGcContract.NOTE_VERDICTS, new NoteVerdicts(list)).mapEmpty();
   }
 
-  /// Tells the world.
   void publish(List<Issue> issues) {
     issues.forEach(
         issue -> env.bus().publish(ScanContract.ISSUE_FOUND, new IssueFound(scanId, issue)));
@@ -102,6 +100,6 @@ public record ScanTaskContext(
 
   static <T> Future<T> calledOff() {
     return Future.failedFuture(
-        KintsugiException.of(FailureCode.CANCELLED, "the look was called off"));
+        KintsugiException.of(FailureCode.CANCELLED, "Scan task was cancelled"));
   }
 }

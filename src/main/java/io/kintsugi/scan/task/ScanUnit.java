@@ -2,11 +2,11 @@ package io.kintsugi.scan.task;
 
 import io.kintsugi.core.Pure;
 
-/// A part of the store that is looked at in one go. As text they sort in the order in which they
-/// are walked: leaves, then packs.
+/// The part of the store that one scan task covers. Unit ids sort in scan order: partitions, then
+/// packs.
 @Pure
 public sealed interface ScanUnit {
-  /// The files of one leaf, on every origin.
+  /// The shard files of one partition, on every origin.
   record Leaf(String name) implements ScanUnit {
     @Override
     public String text() {
@@ -22,7 +22,7 @@ public sealed interface ScanUnit {
     }
   }
 
-  /// All packs of one origin: where names and sizes are enough, they are compared at once.
+  /// All packs of one origin, checked by name and size only.
   record PacksOf(String originId) implements ScanUnit {
     @Override
     public String text() {

@@ -1,4 +1,4 @@
-/// Describe this package.
+/// The scan state machine and the tasks that verify partitions and packs.
 @NullMarked
 package io.kintsugi.scan.task;
 

@@ -2,11 +2,11 @@ package io.kintsugi.sql.embedded;
 
 import java.nio.file.Path;
 
-/// Where an embedded server keeps its things.
+/// Configuration of the embedded PostgreSQL server.
 ///
 /// @param dataDir the node's data directory
-/// @param binariesRoot where the programs are unpacked, by version
-/// @param namespaces whether root may use a user namespace, if the machine offers one
+/// @param binariesRoot where the binaries are unpacked, one subdirectory per version
+/// @param useNamespaces whether root may run the server in a user namespace, if available
 public record EmbeddedPgConfig(Path dataDir, Path binariesRoot, boolean namespaces) {
   public static EmbeddedPgConfig of(Path dataDir) {
     return new EmbeddedPgConfig(dataDir, dataDir.resolve("postgres"), true);

@@ -14,21 +14,21 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// A PostgreSQL server of the node's own, under `<data>/postgres`.
+/// Runs a PostgreSQL server as a separate process under `<data>/postgres`.
 ///
-/// It listens on loopback only, asks for a password, and runs with settings under which a commit
-/// that was acknowledged survives. It outlives a killed node; the next start adopts it. Everything
-/// here blocks, so nothing of it belongs on an event loop.
+/// The server listens on loopback only, requires a password and uses durable commit settings. If
+/// the node is killed, the server keeps running and is adopted on the next start. All methods block
+/// and must not be called on an event loop.
 public final class EmbeddedPgServer {
   private static final Logger LOG = LoggerFactory.getLogger(EmbeddedPgServer.class);
   private static final String USER = "kintsugi";
   private static final String DATABASE = "kintsugi";
   private static final String FIRST_DATABASE = "postgres";
 
-  /// What the server's log grows by at once.
+  /// The size of one WAL segment.
   private static final long ROOM_BYTES = 16 << 20;
 
-  /// SQL state of a database that another session has made in the meantime.
+  /// SQLSTATE returned when another session created the database first.
   private static final String DUPLICATE_DATABASE = "42P04";
 
   private static final long LOOK_NANOS = 1_000_000_000L;
@@ -49,8 +49,8 @@ public final class EmbeddedPgServer {
     this.adopted = adopted;
   }
 
-  /// Locks the data directory, and returns when its server accepts connections and is proven to run
-  /// with safe settings. Fails with [DatabaseSetupException].
+  /// Locks the data directory, starts or adopts its server and verifies the server's settings.
+  /// Throws [DatabaseSetupException] on failure.
   public static EmbeddedPgServer start(Path dataDir) {
     return start(EmbeddedPgConfig.of(dataDir));
   }
@@ -67,42 +67,35 @@ public final class EmbeddedPgServer {
       }
       throw new DatabaseSetupException(
           Code.FILE_ERROR,
-          "the embedded PostgreSQL under " + setup.dataDir() + ": " + failure,
+          "Cannot start the embedded PostgreSQL in " + setup.dataDir() + ": " + failure,
           "",
           failure);
     }
   }
 
-  /// On a full disk programs say nothing, or what leads astray: their words find no room either.
+  /// On a full disk PostgreSQL cannot write its log, so its own error is missing or misleading.
   private static void requireRoom(Path dataDir, Exception failure) {
     long free = dataDir.toFile().getUsableSpace();
     if (free < ROOM_BYTES) {
       throw new DatabaseSetupException(
           Code.FILE_ERROR,
-          "PostgreSQL does not start: the disk of the data directory "
-              + dataDir
-              + " is full, "
-              + free
-              + " bytes are free",
-          "Make room there for "
-              + (ROOM_BYTES >> 20)
-              + " MiB at least, and start again. Remove nothing below postgres/data.",
+          "Cannot start PostgreSQL: the disk of data directory " + dataDir + " is full, " + free + " bytes are free",
+          "Free at least " + (ROOM_BYTES >> 20) + " MiB and start again. Do not delete anything in postgres/data.",
           failure);
     }
   }
 
-  /// How to reach it.
   public PgConnectionConfig address() {
     return address;
   }
 
-  /// Whether it was already running, left behind by a node that died.
+  /// Returns whether the server was left running by a previous node process.
   public boolean adopted() {
     return adopted;
   }
 
-  /// Starts the server again whenever it has ended by itself, as when the system ran out of memory:
-  /// until this is stopped.
+  /// Restarts the server whenever it exits unexpectedly (for example, after an OOM kill), until
+  /// [#stop] is called.
   public void keepAlive() {
     watch =
         Thread.ofPlatform()
@@ -115,38 +108,39 @@ public final class EmbeddedPgServer {
             });
   }
 
-  /// Whether it runs, or may.
+  /// Returns false if a restart was needed and failed.
   private synchronized boolean revived() {
     try {
       if (stopped.get() || !cluster.isDead()) {
         return true;
       }
-      LOG.error("postgres has ended by itself, and is started again address={}", address);
+      LOG.error("PostgreSQL exited unexpectedly, restarting address={}", address);
       cluster.settle();
       cluster.start(address.port());
-      LOG.info("postgres started again address={}", address);
+      LOG.info("PostgreSQL restarted address={}", address);
       return true;
     } catch (IOException | RuntimeException failure) {
-      LOG.error("postgres does not start: {}", failure.toString());
+      LOG.error("Failed to restart PostgreSQL error={}", failure.toString());
       return false;
     }
   }
 
-  /// Stops the server and gives the data directory free. Sessions are broken off; bounded.
+  /// Stops the server within a bounded time, aborting open sessions, and releases the data
+  /// directory. Idempotent.
   public void stop() {
     if (!stopped.compareAndSet(false, true)) {
       return;
     }
     var watching = watch;
     if (watching != null) {
-      // It may be waiting for a server that replays its log.
+      // The watchdog may be waiting for WAL replay.
       watching.interrupt();
     }
     try {
       end();
     } catch (IOException failure) {
       throw new DatabaseSetupException(
-          Code.STOP_FAILED, "PostgreSQL could not be stopped: " + failure, "", failure);
+          Code.STOP_FAILED, "Cannot stop PostgreSQL: " + failure, "", failure);
     } finally {
       lock.close();
     }
@@ -154,10 +148,10 @@ public final class EmbeddedPgServer {
 
   private synchronized void end() throws IOException {
     cluster.stop();
-    LOG.info("postgres stopped address={}", address);
+    LOG.info("PostgreSQL stopped address={}", address);
   }
 
-  /// Forgets the server but lets it run, as the death of this process would.
+  /// Releases the lock but leaves the server running, to simulate a node crash in tests.
   void abandon() {
     if (stopped.compareAndSet(false, true)) {
       lock.close();
@@ -174,16 +168,16 @@ public final class EmbeddedPgServer {
       var objections = objections(address, home.directory());
       if (objections.isEmpty()) {
         home.keepPort(port);
-        LOG.info("postgres adopted address={} pid={}", address, pid);
+        LOG.info("Adopted running PostgreSQL address={} pid={}", address, pid);
         return new EmbeddedPgServer(lock, cluster, address, true);
       }
-      LOG.warn("postgres of an earlier life is replaced pid={} because={}", pid, objections);
+      LOG.warn("Replacing PostgreSQL left by a previous run pid={} violations={}", pid, objections);
       cluster.stop();
       cluster.settle();
     }
     var address = new PgConnectionConfig("127.0.0.1", cluster.start(), DATABASE, USER, password);
     requireSafe(cluster, address, home.directory());
-    LOG.info("postgres started address={} version={}", address, PgBinaries.VERSION);
+    LOG.info("PostgreSQL started address={} version={}", address, PgBinaries.VERSION);
     return new EmbeddedPgServer(lock, cluster, address, false);
   }
 
@@ -200,12 +194,12 @@ public final class EmbeddedPgServer {
       cluster.stop();
       throw new DatabaseSetupException(
           Code.UNSAFE_SETTINGS,
-          "PostgreSQL runs with settings that are not safe: " + String.join("; ", objections),
-          "Look for ALTER ROLE, ALTER DATABASE and pg_hba.conf in " + directory + ".");
+          "PostgreSQL has unsafe settings: " + String.join("; ", objections),
+          "Check ALTER ROLE and ALTER DATABASE overrides, and pg_hba.conf in " + directory + ".");
     }
   }
 
-  /// Why this server is not the one that is wanted; a server that cannot be asked is not.
+  /// Returns the reasons why the server must not be used; a failed query counts as one.
   private static List<String> objections(PgConnectionConfig address, Path directory)
       throws IOException {
     try {
@@ -214,7 +208,7 @@ public final class EmbeddedPgServer {
         return PgSettings.differences(connection, directory);
       }
     } catch (SQLException failure) {
-      return List.of("it cannot be asked: " + failure.getMessage());
+      return List.of("cannot query settings: " + failure.getMessage());
     }
   }
 

@@ -7,7 +7,8 @@ import java.util.HexFormat;
 import java.util.StringTokenizer;
 import org.jspecify.annotations.Nullable;
 
-/// What this machine offers to a process that wants to run PostgreSQL.
+/// Detects the user id, Linux capabilities and user namespace support of this process, which
+/// determine the [PgOsAccount] that runs PostgreSQL.
 final class HostCapabilities {
   private static final int CAP_DAC_OVERRIDE = 1;
   private static final int CAP_DAC_READ_SEARCH = 2;
@@ -15,20 +16,20 @@ final class HostCapabilities {
 
   private HostCapabilities() {}
 
-  /// The account for the server of a database that belongs to `owner`, or of a new one.
+  /// Selects the account for a database owned by `owner`, or for a new database if that is null.
   static PgOsAccount account(
       @Nullable Integer owner, boolean tryNamespaces, Path binaries, Path workDir)
       throws IOException {
     var uids = new StringTokenizer(status("Uid"));
     uids.nextToken();
-    // The first is the real one, the second the effective one.
+    // Skip the real uid; the effective uid follows.
     var uid = Integer.parseInt(uids.nextToken());
     var namespaces = uid == 0 && tryNamespaces && hasNamespaces(binaries, workDir);
     return PgOsAccount.choose(
         new PgOsAccount.Circumstances(uid, owner, namespaces, searchCapability()));
   }
 
-  /// Tried with the server program itself: a namespace in which its path cannot be passed is none.
+  /// Runs the server binary as the probe, because its path must be accessible in the namespace too.
   private static boolean hasNamespaces(Path binaries, Path workDir) {
     try {
       return new PgTools(binaries, workDir, new PgOsAccount.Namespace()).version().succeeded();
@@ -37,8 +38,8 @@ final class HostCapabilities {
     }
   }
 
-  /// Containers often run without the smaller capability. One can only be handed on if it is held
-  /// and within bounds.
+  /// Returns a capability that lets another account traverse any directory, or null. It must be in
+  /// both the permitted and the bounding set; containers often drop CAP_DAC_READ_SEARCH.
   private static @Nullable String searchCapability() throws IOException {
     var offered =
         HexFormat.fromHexDigitsToLong(status("CapPrm"))

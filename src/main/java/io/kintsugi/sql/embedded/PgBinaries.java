@@ -13,8 +13,8 @@ import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 import org.apache.commons.compress.compressors.xz.XZCompressorInputStream;
 
-/// PostgreSQL's programs, unpacked from the class path once per version. A directory that bears the
-/// version's name is whole: it got the name after its last byte was on disk.
+/// Unpacks the PostgreSQL binaries from the class path, once per version. They are fsynced in a
+/// temporary directory and then renamed, so a crash never leaves a partial installation.
 public final class PgBinaries {
   public static final String VERSION = "17.11";
 
@@ -25,8 +25,8 @@ public final class PgBinaries {
 
   private PgBinaries() {}
 
-  /// The directory with `bin`, `lib` and `share`; unpacks it if it is not there or not whole.
-  /// Several processes may share one root.
+  /// Returns the directory containing `bin`, `lib` and `share`, unpacking it if missing or
+  /// incomplete. Several processes may share `root`.
   static synchronized Path in(Path root) throws IOException {
     var archive = archive();
     var stamp =
@@ -55,8 +55,8 @@ public final class PgBinaries {
     if (archive == null || !os.equals("Linux-amd64")) {
       throw new DatabaseSetupException(
           DatabaseSetupException.Code.UNSUPPORTED_PLATFORM,
-          "no embedded PostgreSQL for " + os,
-          "Give the address of a PostgreSQL server with --postgres.");
+          "The embedded PostgreSQL is not available for " + os,
+          "Use --postgres to connect to an external server.");
     }
     return archive;
   }
@@ -79,7 +79,7 @@ public final class PgBinaries {
     OwnerOnlyFiles.deleteLeftovers(root, DRAFT_PREFIX);
   }
 
-  /// After all is written: the file system then has most of it to flush in one go.
+  /// Runs after all files are written, so that the file system can batch the flushes.
   private static void force(Path draft) throws IOException {
     try (var paths = Files.walk(draft)) {
       for (var path : (Iterable<Path>) paths::iterator) {
@@ -103,7 +103,7 @@ public final class PgBinaries {
       throws IOException {
     var target = draft.resolve(entry.getName()).normalize();
     if (!target.startsWith(draft)) {
-      throw new IOException("the archive names a file outside itself: " + entry.getName());
+      throw new IOException("Archive entry is outside the target directory: " + entry.getName());
     }
     if (entry.isDirectory()) {
       Files.createDirectories(target);

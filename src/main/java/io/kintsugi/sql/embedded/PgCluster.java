@@ -10,14 +10,14 @@ import java.util.concurrent.locks.LockSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The database directory of an embedded server, and what can be done with it: make it, start and
-/// stop its server, find out whether one runs. The caller holds the lock of the data directory.
+/// Initializes a PostgreSQL database cluster (a PGDATA directory) and starts and stops its server.
+/// The caller must hold the data directory lock.
 final class PgCluster {
   private static final Logger LOG = LoggerFactory.getLogger(PgCluster.class);
 
   private static final int PAUSE_MILLIS = 50;
   private static final int RECOGNISE_PAUSES_MAX = 10_000 / PAUSE_MILLIS;
-  // Replay of the log after a crash may take minutes; the server is alive all the while.
+  // WAL replay after a crash can take minutes.
   private static final int READY_PAUSES_MAX = 600_000 / PAUSE_MILLIS;
   private static final int MEMORY_PAUSES_MAX = 15_000 / PAUSE_MILLIS;
   private static final int PORTS_MAX = 5;
@@ -32,7 +32,7 @@ final class PgCluster {
     this.tools = tools;
   }
 
-  /// Opens the directory; unpacks the programs and makes a new database if there is none.
+  /// Opens the cluster, unpacking the binaries and running `initdb` if necessary.
   static PgCluster open(EmbeddedPgConfig setup, PgHome home, String user) throws IOException {
     OwnerOnlyFiles.createDirectory(setup.binariesRoot());
     var binaries = PgBinaries.in(setup.binariesRoot().toRealPath());
@@ -48,8 +48,8 @@ final class PgCluster {
     return cluster;
   }
 
-  /// Waits until it is clear who the server of this directory is: a ready one, or none. What is
-  /// left of a dead one is cleared away.
+  /// Waits until the server is either ready or known not to be running. Invalidates a stale
+  /// `postmaster.pid`.
   PostmasterState settle() throws IOException {
     var unknown = 0;
     for (var pauses = 0; pauses < READY_PAUSES_MAX; pauses++) {
@@ -59,7 +59,7 @@ final class PgCluster {
           return seen;
         }
         case PostmasterState.Stale(var why) -> {
-          LOG.info("left-over postmaster.pid disowned directory={} {}", home.directory(), why);
+          LOG.info("Invalidating stale postmaster.pid directory={} {}", home.directory(), why);
           PostmasterState.disown(home.directory());
           return seen;
         }
@@ -77,22 +77,22 @@ final class PgCluster {
     }
     throw new DatabaseSetupException(
         Code.START_TIMEOUT,
-        "PostgreSQL is alive, but not ready, in " + home.directory(),
+        "PostgreSQL did not become ready in " + home.directory(),
         home.logSince(0));
   }
 
-  /// Whether no server of this directory runs, without a doubt.
+  /// Returns true only if the server is certainly not running.
   boolean isDead() throws IOException {
     var seen = PostmasterState.observe(home.directory());
     return seen instanceof PostmasterState.Absent || seen instanceof PostmasterState.Stale;
   }
 
-  /// Starts the server where none runs, and answers its port.
+  /// Starts the stopped server on a free port and returns that port.
   int start() throws IOException {
     return start(home.freePort(), 1);
   }
 
-  /// Starts the server where none runs, at the port at which it is known.
+  /// Starts the stopped server on the given port, without falling back to another.
   void start(int port) throws IOException {
     start(port, PORTS_MAX);
   }
@@ -109,8 +109,8 @@ final class PgCluster {
       }
       var words = home.logSince(begin);
       if (PostmasterState.observe(home.directory()) instanceof PostmasterState.Live) {
-        // It was too slow for pg_ctl: most likely it replays its log.
-        LOG.info("postgres is alive but not ready yet directory={}", home.directory());
+        // pg_ctl timed out, most likely during WAL replay.
+        LOG.info("Waiting for PostgreSQL to become ready directory={}", home.directory());
         if (settle() instanceof PostmasterState.Live(_, var livePort, _)) {
           return livePort;
         }
@@ -119,7 +119,7 @@ final class PgCluster {
       if (words.contains("Address already in use") && ports++ < PORTS_MAX) {
         port = home.otherPort();
       } else if (words.contains("pre-existing shared memory block") && pauses < MEMORY_PAUSES_MAX) {
-        // Children of a killed server need a moment to notice. Nothing runs beside them.
+        // Backends of a killed server still hold its shared memory. Wait for them to exit.
         pause();
         settle();
       } else {
@@ -128,7 +128,7 @@ final class PgCluster {
     }
   }
 
-  /// Stops the server of this directory, if one runs. Never touches another process.
+  /// Stops this cluster's server if it is running. Never signals any other process.
   void stop() throws IOException {
     if (!(PostmasterState.observe(home.directory()) instanceof PostmasterState.Live)) {
       return;
@@ -137,12 +137,12 @@ final class PgCluster {
     if (!(PostmasterState.observe(home.directory()) instanceof PostmasterState.Live)) {
       return;
     }
-    LOG.warn("postgres does not stop, the next start will replay its log: {}", fast.output());
+    LOG.warn("Fast shutdown of PostgreSQL failed, the next start will replay the WAL output={}", fast.output());
     var immediate = tools.stop(home.directory(), PgTools.Stop.IMMEDIATE, IMMEDIATE_SECONDS);
     if (PostmasterState.observe(home.directory()) instanceof PostmasterState.Live(var pid, _, _)) {
       throw new DatabaseSetupException(
           Code.STOP_FAILED,
-          "PostgreSQL (process " + pid + ") does not stop: " + immediate.output(),
+          "Cannot stop PostgreSQL (process " + pid + "): " + immediate.output(),
           home.logSince(0));
     }
   }
@@ -152,11 +152,8 @@ final class PgCluster {
     if (!version.output().equals("postgres (PostgreSQL) " + PgBinaries.VERSION)) {
       throw new DatabaseSetupException(
           Code.UNSUPPORTED_PLATFORM,
-          "the embedded PostgreSQL cannot be run here as "
-              + tools.account()
-              + ": "
-              + version.output(),
-          "Every directory above it must let that account pass. Or give the address of a PostgreSQL server with --postgres.");
+          "Cannot run the embedded PostgreSQL as " + tools.account() + ": " + version.output(),
+          "Give that account execute permission on all parent directories, or use --postgres to connect to an external server.");
     }
   }
 
@@ -165,18 +162,18 @@ final class PgCluster {
     if (!PgBinaries.VERSION.startsWith(major + ".")) {
       throw new DatabaseSetupException(
           Code.WRONG_VERSION,
-          "the database was made by PostgreSQL " + major + ", this is " + PgBinaries.VERSION,
-          "Move it with pg_dumpall and a new data directory, or use the program version that made it.");
+          "The database was created by PostgreSQL " + major + ", but the embedded version is " + PgBinaries.VERSION,
+          "Migrate it to a new data directory with pg_dumpall, or use the Kintsugi version that created it.");
     }
   }
 
-  /// Makes the database under a name that nothing uses, and names it when it is whole.
+  /// Runs `initdb` in a temporary directory and renames that on success.
   private void init(String user) throws IOException {
     if (Files.exists(home.directory()) && !isEmpty(home.directory())) {
       throw new DatabaseSetupException(
           Code.NOT_A_DATABASE,
-          home.directory() + " is not empty, and not a PostgreSQL database",
-          "Move it away; nothing was changed in it.");
+          home.directory() + " is neither empty nor a PostgreSQL database",
+          "Move the directory elsewhere. Its contents were not modified.");
     }
     var draft = Files.createTempDirectory(home.root(), PgHome.DRAFT_PREFIX);
     var secret = Files.createTempFile(home.root(), PgHome.DRAFT_PREFIX, ".secret");
@@ -189,10 +186,10 @@ final class PgCluster {
       var outcome = tools.init(draft, secret, user);
       if (!outcome.succeeded()) {
         throw new DatabaseSetupException(
-            Code.INIT_FAILED, "initdb failed with " + outcome.exitCode(), outcome.output());
+            Code.INIT_FAILED, "initdb failed with exit code " + outcome.exitCode(), outcome.output());
       }
       OwnerOnlyFiles.publish(draft, home.directory());
-      LOG.info("database made directory={} account={}", home.directory(), tools.account());
+      LOG.info("Database initialized directory={} account={}", home.directory(), tools.account());
     } finally {
       Files.deleteIfExists(secret);
       OwnerOnlyFiles.deleteTree(draft);
@@ -220,7 +217,7 @@ final class PgCluster {
   private DatabaseSetupException unrecognised(String why) {
     return new DatabaseSetupException(
         Code.OWNER_UNKNOWN,
-        "it cannot be told whether the server of " + home.directory() + " still runs: " + why,
-        "Run the node as the user who started that process, or end the process.");
+        "Cannot determine whether the server for " + home.directory() + " is still running: " + why,
+        "Run the node as the user who started that process, or stop the process.");
   }
 }

@@ -14,7 +14,8 @@ import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.Base64;
 
-/// `<data>/postgres`: the database, its password and port, and the server's log.
+/// Layout of `<data>/postgres`, which holds the database, its password and port files, and the
+/// server log.
 ///
 /// @param root an absolute path without symbolic links
 record PgHome(Path root) {
@@ -26,11 +27,11 @@ record PgHome(Path root) {
 
   static PgHome in(Path dataDir) throws IOException {
     var data = dataDir.toRealPath();
-    // pg_ctl hands the path to a shell between double quotes.
+    // pg_ctl passes the path to a shell in double quotes.
     if (data.toString().matches("(?s).*[\"$`\\\\'\\n\\r].*")) {
       throw new DatabaseSetupException(
           Code.FILE_ERROR,
-          "PostgreSQL cannot live under " + data,
+          "The embedded PostgreSQL does not support the path " + data,
           "Choose a data directory without quotes, '$', '`', backslashes and line breaks in its path.");
     }
     var root = data.resolve("postgres");
@@ -51,7 +52,7 @@ record PgHome(Path root) {
     return Files.exists(directory().resolve("PG_VERSION"));
   }
 
-  /// The password of the only user. It is on disk before the first database is made with it.
+  /// Returns the database password. A new password is persisted before `initdb` uses it.
   String password() throws IOException {
     var file = root.resolve("password");
     if (Files.exists(file)) {
@@ -60,8 +61,8 @@ record PgHome(Path root) {
     if (hasDatabase()) {
       throw new DatabaseSetupException(
           Code.PASSWORD_MISSING,
-          "the database exists, but its password file " + file + " does not",
-          "Put the file back, for example from a backup.");
+          "The database exists but its password file " + file + " is missing",
+          "Restore the file from a backup.");
     }
     var bytes = new byte[PASSWORD_BYTES];
     new SecureRandom().nextBytes(bytes);
@@ -70,7 +71,7 @@ record PgHome(Path root) {
     return password;
   }
 
-  /// The port of the last start if it is free, else another one.
+  /// Returns the previous port if it is free, otherwise any free port.
   int freePort() throws IOException {
     var file = root.resolve("port");
     if (Files.exists(file)) {
@@ -86,7 +87,6 @@ record PgHome(Path root) {
     return otherPort();
   }
 
-  /// A free port of the system's choice.
   int otherPort() throws IOException {
     try (var socket = new ServerSocket(0, 1, loopback())) {
       return socket.getLocalPort();
@@ -97,7 +97,7 @@ record PgHome(Path root) {
     OwnerOnlyFiles.write(root.resolve("port"), port + "\n");
   }
 
-  /// Makes the log ready for a server under this account, and answers where its new words begin.
+  /// Rotates the log if needed, makes it writable by `account` and returns its current size.
   long openLog(PgOsAccount account) throws IOException {
     if (Files.exists(log()) && Files.size(log()) > LOG_BYTES_MAX) {
       OwnerOnlyFiles.publish(log(), root.resolve("server.log.1"));
@@ -109,7 +109,7 @@ record PgHome(Path root) {
     return Files.size(log());
   }
 
-  /// What the server wrote since, at most its last few lines.
+  /// Returns the last few lines logged after byte offset `position`.
   String logSince(long position) throws IOException {
     try (var file = new RandomAccessFile(log().toFile(), "r")) {
       var from = Math.max(Math.min(position, file.length()), file.length() - TAIL_BYTES_MAX);
@@ -122,7 +122,7 @@ record PgHome(Path root) {
 
   private static boolean isFree(int port) throws IOException {
     try (var socket = new ServerSocket()) {
-      // As PostgreSQL itself does: old connections in TIME_WAIT do not make a port taken.
+      // Like PostgreSQL, ignore connections in TIME_WAIT.
       socket.setReuseAddress(true);
       socket.bind(new InetSocketAddress(loopback(), port), 1);
       return true;

@@ -5,43 +5,40 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// The account under which PostgreSQL's programs run; they refuse to run as root.
+/// The operating system account that runs PostgreSQL, which refuses to run as root.
 sealed interface PgOsAccount {
-  /// The account that runs when nothing better is known: `nobody`.
+  /// Linux's conventional unprivileged uid, used as the last resort.
   int NOBODY = 65_534;
 
-  /// The node's own account, which is not root.
+  /// The node's own non-root account.
   record Self() implements PgOsAccount {}
 
-  /// Root's files, entered through a user namespace in which root is nobody.
+  /// Root inside a user namespace, where it appears unprivileged.
   record Namespace() implements PgOsAccount {}
 
-  /// Another account, with the capability that lets it pass directories that belong to root alone,
-  /// if there is one to give.
+  /// Another account, optionally with a capability to traverse directories that only root can
+  /// access.
   record Other(int uid, @Nullable String capability) implements PgOsAccount {}
 
-  /// What the machine and the database directory offer.
+  /// Inputs for choosing the account.
   ///
-  /// @param uid of this process
-  /// @param owner of the database directory, null while there is none
-  /// @param namespaces whether root can run the server inside a user namespace
-  /// @param capability to pass any directory, that can be given to another account; null if none
+  /// @param uid effective uid of this process
+  /// @param owner uid that owns the database directory, or null for a new database
+  /// @param namespacesSupported whether root can run the server in a user namespace
+  /// @param capability directory traversal capability that another account can inherit, or null
   record Circumstances(
       int uid, @Nullable Integer owner, boolean namespaces, @Nullable String capability) {}
 
-  /// The owner of the files decides; the machine decides only about a new database.
+  /// An existing database runs as its owner. For a new one, root prefers a user namespace. Fails
+  /// with WRONG_OWNER if this process cannot act as the owner.
   static PgOsAccount choose(Circumstances now) {
     var owner = now.owner();
     if (now.uid() != 0) {
       if (owner != null && owner != now.uid()) {
         throw new DatabaseSetupException(
             DatabaseSetupException.Code.WRONG_OWNER,
-            "the database belongs to uid " + owner + ", but the node runs as uid " + now.uid(),
-            "Run the node as uid "
-                + owner
-                + ", or give the data directory to uid "
-                + now.uid()
-                + " (chown -R) while no server runs on it.");
+            "The database is owned by uid " + owner + ", but the node runs as uid " + now.uid(),
+            "Run the node as uid " + owner + ", or stop PostgreSQL and run chown -R " + now.uid() + " on the data directory.");
       }
       return new Self();
     }
@@ -54,15 +51,13 @@ sealed interface PgOsAccount {
     if (owner != null) {
       throw new DatabaseSetupException(
           DatabaseSetupException.Code.WRONG_OWNER,
-          "the database belongs to root, and no user namespace can be made here",
-          "PostgreSQL does not run as root. Allow user namespaces, or give the database directory to another account (chown -R "
-              + NOBODY
-              + ") while no server runs on it.");
+          "The database is owned by root and user namespaces are unavailable",
+          "PostgreSQL cannot run as root. Enable user namespaces, or stop PostgreSQL and run chown -R " + NOBODY + " on the database directory.");
     }
     return new Other(NOBODY, now.capability());
   }
 
-  /// The words before a command that make it run under this account.
+  /// Returns the arguments to prepend to a command to run it as this account.
   default List<String> prefix() {
     return switch (this) {
       case Self() -> List.of();
@@ -74,7 +69,8 @@ sealed interface PgOsAccount {
         words.add("--inh-caps=" + capabilities);
         words.add("--ambient-caps=" + capabilities);
         if (capability != null) {
-          // Else access(2), by which PostgreSQL looks for its own programs, disregards it.
+          // Otherwise access(2), which PostgreSQL uses to locate its binaries, ignores the
+          // capability.
           words.add("--securebits=+no_setuid_fixup");
         }
         yield words;

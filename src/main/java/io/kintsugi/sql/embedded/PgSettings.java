@@ -11,13 +11,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 
-/// The settings of our own server: given at every start, and asked back at every start.
+/// Required settings of the embedded server, which are applied and verified on every start.
 final class PgSettings {
-  /// Given on the command line, which no configuration file can override. Modest, since the server
-  /// shares the machine with the node.
+  /// Passed on the command line, so configuration files cannot override them. Resource limits are
+  /// low because the server shares the host with the node.
   private static final Map<String, String> GIVEN = given();
 
-  /// Decided when the database was made.
+  /// Fixed when the database is created.
   private static final Map<String, String> INHERENT =
       Map.of("data_checksums", "on", "server_encoding", "UTF8");
 
@@ -38,16 +38,16 @@ final class PgSettings {
     return settings;
   }
 
-  /// The `-o` argument of pg_ctl, which passes it through a shell.
+  /// Returns the `-o` argument for pg_ctl, which passes it through a shell.
   static String options(int port) {
-    // The time zone is not asked back, since each client may bring its own.
+    // The time zone is not verified, because each client may set its own.
     return GIVEN.entrySet().stream()
         .map(setting -> "-c " + setting.getKey() + "='" + setting.getValue() + "'")
         .collect(
             Collectors.joining(" ", "", " -c TimeZone=UTC -c log_timezone=UTC -c port=" + port));
   }
 
-  /// Every way in which the server differs from what it must be; empty if it is right.
+  /// Describes every setting that differs from its required value.
   static List<String> differences(Connection connection, Path directory)
       throws SQLException, IOException {
     var found = new ArrayList<String>();
@@ -63,7 +63,7 @@ final class PgSettings {
     compare("data_directory", directory.toRealPath().toString(), real.toString(), found);
     var collation = "SELECT datcollate FROM pg_database WHERE datname = current_database()";
     compare("collation", "C", first(connection, collation), found);
-    // A line that trusts, or sends the password in the clear, would let any local process in.
+    // Trust or cleartext authentication would expose the database to any local process.
     var weak =
         "SELECT count(*) FROM pg_hba_file_rules WHERE auth_method IS DISTINCT FROM 'scram-sha-256'";
     compare("lines of pg_hba.conf without SCRAM", "0", first(connection, weak), found);

@@ -5,25 +5,25 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/// PostgreSQL's programs as commands under the right account. No secret is ever a word of one.
+/// Runs `postgres`, `initdb` and `pg_ctl` as the given account. Secrets are never passed as
+/// arguments.
 ///
-/// @param binaries the directory with `bin`
-/// @param workDir a directory that exists; the programs start there
+/// @param binaries the directory containing `bin`
+/// @param workDir an existing working directory for the commands
 record PgTools(Path binaries, Path workDir, PgOsAccount account) {
   private static final int INIT_LIMIT_SECONDS = 120;
   private static final int VERSION_LIMIT_SECONDS = 10;
   private static final int START_WAIT_SECONDS = 50;
   private static final int SLACK_SECONDS = 20;
 
-  /// How the server is asked to stop.
   enum Stop {
-    /// Sessions are broken off, everything is written out.
+    /// Aborts sessions and writes a checkpoint.
     FAST,
-    /// Nothing is written out; the next start replays the log.
+    /// Exits without a checkpoint; the next start replays the WAL.
     IMMEDIATE
   }
 
-  /// Runs the server program only to hear its version: proof that the account can run it here.
+  /// Runs `postgres --version`, which also verifies that the account can execute the binary.
   ProcessRunner.Outcome version() throws IOException {
     return run(VERSION_LIMIT_SECONDS, "postgres", "--version");
   }

@@ -12,34 +12,34 @@ import java.nio.file.StandardOpenOption;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// What is known of the server that `postmaster.pid` of a database directory speaks of.
+/// State of the server process recorded in `postmaster.pid`, as determined from `/proc`.
 ///
-/// PostgreSQL asks only whether a process with that id exists. After a crash the id may belong to a
-/// zombie or, in a restarted container, to anybody; then it would refuse to start for ever.
+/// PostgreSQL only checks whether the pid exists. After a crash the pid may belong to a zombie or,
+/// in a restarted container, to an unrelated process, and PostgreSQL would never start again.
 sealed interface PostmasterState {
-  /// There is no such file: the server was stopped properly, or never ran.
+  /// There is no pid file: the server shut down cleanly or never ran.
   record Absent() implements PostmasterState {}
 
-  /// The file speaks of a process that is provably not a server of this directory.
+  /// The pid file does not refer to a running server of this directory.
   record Stale(String why) implements PostmasterState {}
 
-  /// The server of this directory is alive.
+  /// The server is running.
   record Live(long pid, int port, Status status) implements PostmasterState {}
 
-  /// The process can neither be recognised nor ruled out.
+  /// The process could be neither identified nor ruled out.
   record Unknown(String why) implements PostmasterState {}
 
-  /// What the server says of itself.
+  /// The status line of the pid file.
   enum Status {
     STARTING,
     READY,
     STOPPING
   }
 
-  /// What the system says of a process; null where it does not say.
+  /// Process attributes from `/proc`; unreadable attributes are null.
   record Facts(boolean exists, char state, @Nullable String program, @Nullable Path workDir) {}
 
-  /// Whether a process is the server of a directory.
+  /// Whether a process is the server of a given directory.
   enum Verdict {
     OURS,
     NOT_OURS,
@@ -48,7 +48,7 @@ sealed interface PostmasterState {
 
   String FILE = "postmaster.pid";
 
-  /// Beyond every `pid_max`, so it never names a process.
+  /// Larger than any `pid_max`, so no process has this id.
   String NOBODY = "2147483646";
 
   int LINE_PORT = 3;
@@ -73,8 +73,8 @@ sealed interface PostmasterState {
     };
   }
 
-  /// Decides from what the system says: only a process that is read and found different, or is no
-  /// more, is not ours.
+  /// Returns NOT_OURS only on evidence: the process has exited, or has another executable or
+  /// working directory.
   static Verdict judge(Facts facts, Path directory) {
     if (!facts.exists() || facts.state() == 'Z' || facts.state() == 'X') {
       return Verdict.NOT_OURS;
@@ -89,14 +89,14 @@ sealed interface PostmasterState {
     return program == null || workDir == null ? Verdict.UNKNOWN : Verdict.OURS;
   }
 
-  /// Takes the dead process's id out of the file. The file itself stays: by its line 7 PostgreSQL
-  /// still finds out whether anyone is attached to the old shared memory, and then refuses.
+  /// Replaces the stale pid with an unused one. The file is kept because PostgreSQL uses line 7 to
+  /// detect backends that are still attached to the old shared memory.
   static void disown(Path directory) throws IOException {
     var file = directory.resolve(FILE);
     var text = Files.readString(file);
     var end = text.indexOf('\n');
     var rest = end < 0 ? "\n" : text.substring(end);
-    // One write and never shorter than before, so a crash leaves the old file or the new one.
+    // A single write that never shrinks the file, so a crash leaves the old or the new content.
     try (var channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
       channel.write(ByteBuffer.wrap((NOBODY + rest).getBytes(UTF_8)), 0);
       channel.force(true);
@@ -108,7 +108,7 @@ sealed interface PostmasterState {
     char state;
     try {
       var stat = Files.readString(process.resolve("stat"));
-      // The name in parentheses may itself hold spaces and parentheses.
+      // The command name in parentheses may contain spaces and parentheses.
       state = stat.charAt(stat.lastIndexOf(')') + 2);
     } catch (IOException failure) {
       if (Files.exists(process)) {
@@ -124,7 +124,7 @@ sealed interface PostmasterState {
         true, state, program == null ? null : program.toString(), link(process.resolve("cwd")));
   }
 
-  /// The target of a link in /proc. A file that was replaced since keeps its name with a mark.
+  /// Reads a symlink in `/proc`, without the suffix that marks a deleted target.
   private static @Nullable Path link(Path link) {
     try {
       var target = Files.readSymbolicLink(link).toString();
@@ -136,22 +136,21 @@ sealed interface PostmasterState {
     }
   }
 
-  /// A crash between making the file and filling it leaves no id to ask for: then every process is
-  /// asked.
+  /// Checks all processes. Needed when the pid file was created but not yet written.
   private static PostmasterState unnamed(Path directory) throws IOException {
     var real = directory.toRealPath();
     try (var processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
       for (var process : processes) {
         var pid = number(process.getFileName().toString());
         if (judge(facts(pid), real) == Verdict.OURS) {
-          return new Unknown("pid=" + pid + " has not written its id yet");
+          return new Unknown("pid=" + pid + " has not written the pid file yet");
         }
       }
     }
-    return new Stale("no process id in the file");
+    return new Stale("empty pid file");
   }
 
-  /// A server in single-user mode writes its id with a minus sign.
+  /// A server in single-user mode writes a negative pid.
   private static long number(String text) {
     try {
       return Math.abs(Long.parseLong(text.strip()));

@@ -8,11 +8,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/// A program that is run to its end within a bounded time.
+/// Runs an external command with a timeout and captures its output.
 final class ProcessRunner {
   private static final int OUTPUT_BYTES_MAX = 16 * 1024;
 
-  /// How it ended, and what it said.
   record Outcome(int exitCode, String output) {
     boolean succeeded() {
       return exitCode == 0;
@@ -21,7 +20,8 @@ final class ProcessRunner {
 
   private ProcessRunner() {}
 
-  /// The output goes through a file: a pipe would stay open as long as any child that inherited it.
+  /// Captures output in a file, because a pipe would stay open as long as any child that inherits
+  /// it.
   static Outcome run(List<String> words, Path workDir, int limitSeconds) throws IOException {
     var output = Files.createTempFile(workDir, "command-", ".out");
     try {
@@ -31,8 +31,8 @@ final class ProcessRunner {
               .redirectInput(Path.of("/dev/null").toFile())
               .redirectErrorStream(true)
               .redirectOutput(output.toFile());
-      // PGPORT, PGOPTIONS and the like of whoever started the node must not reach our server, and
-      // its messages are read, so they must be in English.
+      // Inherited variables such as PGPORT must not affect the server. Its messages are parsed, so
+      // force the C locale.
       builder
           .environment()
           .keySet()
@@ -52,7 +52,7 @@ final class ProcessRunner {
         return process.exitValue();
       }
       process.destroyForcibly();
-      throw new IOException("no end after " + limitSeconds + " s");
+      throw new IOException("Command timed out after " + limitSeconds + " s");
     } catch (InterruptedException _) {
       process.destroyForcibly();
       Thread.currentThread().interrupt();

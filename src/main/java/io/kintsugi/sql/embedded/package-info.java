@@ -1,4 +1,5 @@
-/// Describe this package.
+/// Installs, starts and supervises the PostgreSQL server that a node runs when no external database
+/// is configured. The entry point is [EmbeddedPgServer].
 @NullMarked
 package io.kintsugi.sql.embedded;
 

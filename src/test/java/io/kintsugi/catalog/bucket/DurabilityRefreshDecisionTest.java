@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/// When the rows are counted again (G5).
+/// Tests when the durability report is recomputed (G5).
 class DurabilityRefreshDecisionTest {
   private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
 

@@ -18,10 +18,10 @@ import java.time.Duration;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// How safe everything is, where it takes minutes to count that.
+/// Tests the caching of a durability report that takes minutes to compute.
 class DurabilityReportQueryIT {
   @Test
-  @DisplayName("G5: while it is counted anew for long, the last count is told")
+  @DisplayName("G5: the previous report is returned during a slow refresh")
   void theLastCountIsToldWhileTheNextOneLasts() throws SQLException {
     try (var house = new House();
         var holder = house.connect()) {
@@ -45,7 +45,6 @@ class DurabilityReportQueryIT {
     }
   }
 
-  /// A count that waits for the holder.
   private static Future<Standing> begun(
       House house, Connection holder, DurabilityReportQuery standings) throws SQLException {
     holder.setAutoCommit(false);

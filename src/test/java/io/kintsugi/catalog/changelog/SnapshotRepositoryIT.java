@@ -11,12 +11,12 @@ import java.sql.SQLException;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// Snapshots of more rows than one statement copies.
+/// Tests snapshots and truncations that need several statements.
 class SnapshotRepositoryIT {
   private static final int ROWS = 60_000;
 
   @Test
-  @DisplayName("G1: a snapshot that takes long has every row of the moment it began, and no later")
+  @DisplayName("G1: a slow snapshot contains exactly the rows that existed when it started")
   void aLongSnapshotIsOfOneMoment() throws SQLException {
     try (var house = new House();
         var holder = house.connect();
@@ -28,7 +28,7 @@ class SnapshotRepositoryIT {
           "INSERT INTO remnant SELECT gen_random_uuid(), 0, gen_random_uuid(), 'o1', 'x',"
               + " repeat('p', 600), 1, now() FROM generate_series(1, %d)".formatted(ROWS));
       long before = house.sql("SELECT seq FROM clock");
-      // Whatever stands behind the policies is copied after the lock is given up.
+      // The tables after `policy` are copied only when this lock is released.
       holder.setAutoCommit(false);
       lock.execute("LOCK TABLE policy IN ACCESS EXCLUSIVE MODE");
       var making = house.bus.request(MAKE_SNAPSHOT, new MakeSnapshot());

@@ -6,7 +6,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-@DisplayName("G1: an older database is noticed, and a current one is never taken for it")
+@DisplayName("G1: database rollbacks are detected without false positives")
 class CatalogRollbackDetectorTest {
   private final CatalogRollbackDetector progress = new CatalogRollbackDetector();
 
@@ -20,7 +20,7 @@ class CatalogRollbackDetectorTest {
   void whatEndsBeforeWhatWasMadeIsOlder() {
     progress.made(12, progress.known());
     progress.met(11, progress.known());
-    assertThat(progress.older()).contains("ends at change 11, but 12");
+    assertThat(progress.older()).contains("last change is 11, but change 12");
   }
 
   @Test

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/// The order of keys, where a listing begins, and what a bucket is like unless somebody says.
+/// Tests key order, listing bounds and default bucket layouts.
 class SqlKeyOrderTest {
   private static final List<String> LETTERS =
       List.of("\u0001", "a", "b", "\uD7FF", "\uE000", "\uFFFF", "\uD800\uDC00", "\uDBFF\uDFFF");

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.catalog.gc.OrphanAction.Seen;
 import org.junit.jupiter.api.Test;
 
-/// What becomes of a name without a row (T12): never away on the word of one look.
+/// Tests the state transitions of orphan candidates (T12).
 class OrphanActionTest {
   @Test
   void aNameIsNobodysOnlyOnceItsSessionIsOverAndTheGraceHasPassed() {

@@ -10,10 +10,10 @@ import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// What is told of the past, and for how long.
+/// Tests the retention of heal and scan history.
 class TaskHistoryPurgerIT {
   @Test
-  @DisplayName("Heals and findings go a month after they ended; what is open or asked for stays")
+  @DisplayName("Heal tasks and scan issues are purged after 30 days unless they are open or referenced")
   void whatEndedLongAgoGoes() {
     try (var house = new House()) {
       house.sql(

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/// Many heals end in one transaction as each would have ended alone (A5, A7).
+/// Tests that completing heals in a batch is equivalent to completing them individually (A5, A7).
 class HealBatchTransactionIT {
   private static final HealResult RESULT =
       new HealResult(true, 1, 3, 5, "ReplicaRepair", List.of());
@@ -64,11 +64,11 @@ class HealBatchTransactionIT {
     house.sql("DELETE FROM heal_damage");
     house.sql("DELETE FROM heal_task");
     house.sql("UPDATE heal_count SET completed = 0, failed = 0");
-    bucket = "mends-" + ++buckets;
+    bucket = "batch-" + ++buckets;
     house.bucket(bucket);
   }
 
-  /// Copies in packs, the first of them reported.
+  /// Commits a replicated object and reports its first replica as missing.
   private void damaged(String key, boolean packed) {
     var made = house.segment(session, 0, 0, 9, new ErasureLayout(1, 2));
     var places = new ArrayList<ShardLocation>();
@@ -225,8 +225,7 @@ class HealBatchTransactionIT {
     assertThat(claim(1, 0).getFirst().known()).extracting(Damage::shardIndex).containsExactly(2);
   }
 
-  /// The planner's figures of the queue may be those of quiet times, when damage comes in
-  /// thousands.
+  /// Planner statistics may date from an empty queue when thousands of reports arrive.
   @Test
   void aQueueThatWasThoughtEmptyIsNotReadOnceForEachDamage() throws SQLException {
     damaged("k", true);
@@ -268,7 +267,7 @@ class HealBatchTransactionIT {
                   HealClaimRepository.CLAIM_ASKED,
                   CLAIM_TYPES + ", bigint[]",
                   "'s', 60000, true, 8, '{}'"))
-          .as("nobody asked for any")
+          .as("no task is requested")
           .isLessThan(10);
     } finally {
       house.sql(
@@ -293,7 +292,7 @@ class HealBatchTransactionIT {
     assertThat(segment("k")).isEqualTo(task.segment());
   }
 
-  /// What lies below it may have been collected.
+  /// Shards below the watermark may already have been collected.
   @Test
   void whatIsBelowTheLowWaterOfItsSessionIsNotPointedTo() {
     damaged("k", true);

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/// What becomes of one member of a commit batch, case by case.
+/// Tests the outcome of a commit for each catalog state.
 class CommitDecisionTest {
   private static final String SESSION = "00000000000000a1";
   private static final Head HEAD = new Head(new UUID(1, 2), "e1", true);
@@ -115,7 +115,7 @@ class CommitDecisionTest {
   @CsvSource(
       nullValues = "-",
       value = {
-        // versioning, current, other null version: the new one is null, lives on, dies
+        // versioning, current, noncurrent null version -> new is null, superseded, deleted
         "NEVER, null, -, true, -, current",
         "ENABLED, null, -, false, current, -",
         "ENABLED, named, past, false, current, -",

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// Which parts make an object (F6).
+/// Tests the validation of multipart completion requests (F6).
 class MultipartPartValidatorTest {
   private static final String MD5 = "0".repeat(32);
   private static final long FIRST_BYTES = 5L << 30;
@@ -33,7 +33,7 @@ class MultipartPartValidatorTest {
   }
 
   @Test
-  @DisplayName("F6: where a client says what its parts come to, they do, or there is no object")
+  @DisplayName("F6: the parts must add up to the size declared by the client")
   void size() {
     assertThat(refused(FIRST_BYTES + 7, 1, 2)).isNull();
     assertThat(refused(null, 1, 2)).isNull();

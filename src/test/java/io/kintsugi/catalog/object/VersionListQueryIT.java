@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// What is alive of a bucket and how it is listed, against a model of lists (F6).
+/// Compares version listings with an in-memory model (F6).
 class VersionListQueryIT {
   private static final List<String> NAMES =
       List.of(

@@ -16,7 +16,7 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/// What the demonstration breaks stays within parity, or goes beyond it where it is told to.
+/// Checks that the demo's damage exceeds parity only for the chosen objects.
 class DamagePlanProperties {
   private static final int ORIGINS = 8;
   private static final String EMPTIED = "disk-3";
@@ -37,7 +37,7 @@ class DamagePlanProperties {
     Collections.shuffle(origins, random);
     long blockBytes = copies && random.nextInt(4) == 0 ? 0 : 1_000;
     int head = copies ? DemoShardFile.HEADER_BYTES : DemoShardFile.BLOCKS_AT;
-    // As many share a moment's packs: objects of one crowd lie behind each other.
+    // Small objects share packs, at different offsets.
     long at = copies ? 2_048L * random.nextInt(10_000) : 0;
     var shards =
         IntStream.range(0, k + 2)
@@ -58,7 +58,7 @@ class DamagePlanProperties {
     return new Stored(object, k, 2, shards);
   }
 
-  /// Shards of each object that are gone or wrong afterwards.
+  /// Counts the missing or corrupt shards per object.
   private static Map<String, Integer> losses(List<Stored> stored, DamagePlan damage) {
     var losses = new HashMap<String, Integer>();
     for (var object : stored) {
@@ -98,7 +98,7 @@ class DamagePlanProperties {
             assertThat(lost > 2).as(object).isEqualTo(damage.lost().contains(object)));
   }
 
-  /// What lies there twice is left alone, but for what befalls its pack or its origin.
+  /// An object with duplicate shards is affected only by pack faults and the wiped origin.
   @ParameterizedTest
   @MethodSource("seeds")
   void whatLiesThereTwiceIsNeitherChosenNorCounted(long seed) {

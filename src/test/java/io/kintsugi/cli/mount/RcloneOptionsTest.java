@@ -11,7 +11,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// What rclone is told, and what the kernel tells of it (B12).
+/// Tests rclone's options, its cache and mount detection (B12).
 class RcloneOptionsTest {
   private static RcloneOptions rclone(boolean writes, @Nullable Path cacheDir) {
     return new RcloneOptions(
@@ -28,7 +28,7 @@ class RcloneOptionsTest {
   }
 
   @Test
-  @DisplayName("B12: keys stand in the environment of rclone, never among the words of its command")
+  @DisplayName("B12: credentials are passed in the environment only")
   void keysAreNotAmongTheWords() {
     var rclone = rclone(false, null);
     assertThat(rclone.command())

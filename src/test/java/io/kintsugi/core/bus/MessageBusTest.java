@@ -21,7 +21,7 @@ import java.util.ArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/// Questions, answers, failures and bytes between two ends in one JVM (F1, F2).
+/// Tests requests, failures and streamed bodies within one JVM (F1, F2).
 @ExtendWith(VertxExtension.class)
 class MessageBusTest {
   record Ask(String word, StreamOffer body) {}
@@ -157,7 +157,7 @@ class MessageBusTest {
       var sink = env.streams().offer();
       var response = env.bus().requestWithBody(sink, COUNT, new Ask("go", sink.offer()));
       sink.abort(KintsugiException.of(FailureCode.CANCELLED, "never mind"));
-      response.onSuccess(_ -> test.failNow("an aborted body was answered"));
+      response.onSuccess(_ -> test.failNow("Request with an aborted body succeeded"));
     });
   }
 

@@ -13,7 +13,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// The named points at which a test can kill a node (T5, T6).
+/// Tests crash injection (T5, T6).
 class CrashPointTest {
   @ParameterizedTest
   @EnumSource

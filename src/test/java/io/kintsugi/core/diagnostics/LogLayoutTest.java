@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.slf4j.event.KeyValuePair;
 
-/// One event is one line, for people and for machines (F9).
+/// Tests the text and JSON log formats (F9).
 @ExtendWith(VertxExtension.class)
 class LogLayoutTest {
   private static final String NAME = "io.kintsugi.scan.ScanCoordinator";

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Levels per feature, also at run time, and the format of the whole process (F9).
+/// Tests per-feature log levels and the log format (F9).
 class LoggingConfiguratorTest {
   private static final Logger TRIAL = LoggerFactory.getLogger("io.kintsugi.delta.Scanner");
   private static final Logger OTHER = LoggerFactory.getLogger("io.kintsugi.erasure.Healer");
@@ -82,7 +82,7 @@ class LoggingConfiguratorTest {
     TRIAL.atInfo().addKeyValue("task", "t").log("one");
     TRIAL.atError().setCause(new IllegalStateException("x\ny")).log("two");
     var messages = new ArrayList<String>();
-    // Threads of other tests may speak meanwhile.
+    // Other tests may log concurrently.
     for (var line :
         written.toString(UTF_8).lines().filter(text -> text.contains("delta")).toList()) {
       var event = new JsonObject(line);

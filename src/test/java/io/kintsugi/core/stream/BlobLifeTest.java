@@ -18,7 +18,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/// Peers that die, fall silent, stand still, or speak nonsense: both sides end (F2).
+/// Tests that both ends fail when a peer stops, stalls or violates the protocol (F2).
 class BlobLifeTest {
   private static final int WINDOW = 1_000;
   private static final DeliveryOptions FRAME =
@@ -31,7 +31,7 @@ class BlobLifeTest {
     result(vertx.close());
   }
 
-  /// An end of a stream that says only what the test lets it say.
+  /// A stream endpoint that sends only the frames the test specifies.
   private final class Puppet {
     private final String address = "blob.puppet." + TraceContext.fresh();
     private final ArrayDeque<StreamFrame> heard = new ArrayDeque<>();

@@ -17,8 +17,8 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/// Whatever the sizes of chunk and window, however the reader pauses, fetches or leaves: the bytes
-/// are equal, or both ends fail; and never more waits than a window and a chunk (F2).
+/// For any chunk size, window and reader behavior, data arrives intact or both ends fail, and at
+/// most one window plus one chunk is buffered (F2).
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class BlobProperties {
   private final Vertx vertx = Vertx.vertx();
@@ -39,7 +39,6 @@ class BlobProperties {
     result(vertx.close());
   }
 
-  /// What one seed stands for.
   private static final class Plan {
     final Random random;
     final int windowBytes;
@@ -61,7 +60,7 @@ class BlobProperties {
     }
   }
 
-  /// Writes random pieces and heeds the queue.
+  /// Writes chunks of random size and respects backpressure.
   private static final class Writer {
     private final ByteStreamSink sink;
     private final Plan plan;

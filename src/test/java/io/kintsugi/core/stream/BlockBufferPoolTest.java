@@ -18,7 +18,7 @@ class BlockBufferPoolTest {
     assertThat(again.filter(taken::contains).count()).isEqualTo(BlockBufferPool.IDLE_MAX);
   }
 
-  /// All other tests rely on it to notice who reads too late.
+  /// Other tests rely on this to detect use after release.
   @Test
   void inTestsWhatIsGivenBackIsSpoiled() {
     var block = new byte[BLOCK_BYTES];

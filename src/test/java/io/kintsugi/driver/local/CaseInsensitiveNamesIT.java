@@ -18,8 +18,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/// A mounted file system that takes no notice of case, as FAT does not; rclone plays it, for not
-/// each kernel has one.
+/// Tests a case-insensitive file system. It uses an rclone mount because not every kernel supports
+/// FAT.
 class CaseInsensitiveNamesIT {
   @TempDir static Path directory;
   private static Path point;
@@ -68,7 +68,7 @@ class CaseInsensitiveNamesIT {
     "photos/new.jpg, Photos",
     "photos/2024/new.jpg, Photos/2024"
   })
-  @DisplayName("B2: nothing is written to a file, or seen of it, by a name that it does not bear")
+  @DisplayName("B2: a file cannot be seen or replaced under a differently cased name")
   void aFileAnswersToItsOwnNameAlone(String asked, String borne) {
     assertThat(fault(() -> driver.stat(asked))).isInstanceOf(DriverError.NotFound.class);
     assertThat(fault(() -> driver.createReplacing(asked, 1)))
@@ -80,7 +80,7 @@ class CaseInsensitiveNamesIT {
   @Test
   void whatIsAskedForByItsNameIsThere() throws Exception {
     assertThat(Files.readString(point.resolve("photos/a.JPG")))
-        .as("the file system has an open mind")
+        .as("the mount is case-insensitive")
         .isEqualTo("the only one");
     for (var name : new String[] {"Photos/A.jpg", "Photos/x", "Photos/X", "Photos/2024"}) {
       assertThat(driver.stat(name).name()).isEqualTo(PathValidator.last(name));

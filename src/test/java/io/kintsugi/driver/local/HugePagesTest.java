@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import org.junit.jupiter.api.Test;
 
 class HugePagesTest {
-  /// Whether the system has a huge page to give or not.
+  /// Must pass whether or not huge pages are available.
   @Test
   void onePageIsAlignedAndCanBeUsed() {
     var page = HugePages.allocate();

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Disks that are put in each other's place.
+/// Tests the detection of swapped disks.
 class LocalDisksIT {
   private static final int TRIES = 50;
 
@@ -21,7 +21,7 @@ class LocalDisksIT {
   }
 
   @Test
-  @DisplayName("B3: another disk of the same make in the same slot is another identity")
+  @DisplayName("B3: a replacement disk with the same device number has a new identity")
   void anotherDiskInTheSameSlotIsAnotherIdentity() throws Exception {
     try (var disks = SmallDisks.mount(directory, 1, 1 << 20);
         var driver = new LocalDriver(disks.inside(1))) {

@@ -61,7 +61,7 @@ class LocalDriverTest extends DriverConformance {
   }
 
   @Test
-  @DisplayName("what takes a file's place, or keeps its bytes, stays its people's, and as private")
+  @DisplayName("replacements and copies preserve owner and mode")
   void whatTakesAFilesPlaceIsAsPrivate() throws Exception {
     var driver = new LocalDriver(directory);
     var letter = Files.writeString(directory.resolve("letter"), "dear");
@@ -143,7 +143,7 @@ class LocalDriverTest extends DriverConformance {
   }
 
   @Test
-  @DisplayName("B2: names of old disks that are no UTF-8 are told apart, read and moved")
+  @DisplayName("B2: files with non-UTF-8 names can be listed, read and moved")
   void namesThatAreNoUtf8() throws Exception {
     var root = directory.resolve("origin");
     var driver = new LocalDriver(root);

@@ -19,8 +19,8 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// The whole conformance on a mounted path, by sshfs in the place of NFS, which not each kernel
-/// has; and what becomes of it when the mount hangs or goes (B1).
+/// Runs the driver conformance suite (B1) on a mount and tests hung and lost mounts. sshfs stands
+/// in for NFS, which not every kernel supports.
 class MountedDriverIT extends DriverConformance {
   private static final AtomicInteger ROOTS = new AtomicInteger();
 
@@ -58,7 +58,7 @@ class MountedDriverIT extends DriverConformance {
     return new MountedDriver(new MountSettings(mount.point().resolve(root), mount.point()));
   }
 
-  /// The kernel would read and write all of it by way of the mount.
+  /// sshfs has no server-side copy.
   @Override
   public boolean copiesRanges() {
     return false;
@@ -93,7 +93,7 @@ class MountedDriverIT extends DriverConformance {
   }
 
   @Test
-  @DisplayName("B3: what is mounted again is the same, whatever number the kernel gives it")
+  @DisplayName("B3: identity survives a remount with a new device number")
   void whatIsMountedAgainIsTheSame() throws Exception {
     var point = directory.resolve("again" + ROOTS.incrementAndGet());
     try (var mounted = new MountedDriver(new MountSettings(point))) {

@@ -23,12 +23,12 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// The whole conformance against OpenSSH (B1, B9), and what becomes of its connections.
+/// Runs the driver conformance suite and connection failure tests against OpenSSH (B1, B9).
 class SftpDriverIT extends DriverConformance {
-  /// Of those who are in haste: less than usual, and enough to connect on a slow machine.
+  /// Still long enough to connect on a slow machine.
   private static final Duration LIMIT = Duration.ofSeconds(5);
 
-  /// What comes within it came before the usual time-out.
+  /// Below the default timeout.
   private static final Duration SOON = Duration.ofSeconds(20);
 
   private static final AtomicInteger ROOTS = new AtomicInteger();
@@ -72,7 +72,7 @@ class SftpDriverIT extends DriverConformance {
   @Test
   void opensshLacksNothingButTheFlushOfAFolder() throws Exception {
     driver.createRoot();
-    assertThat(driver.shortcomings()).containsExactly("a folder cannot be flushed by SFTP");
+    assertThat(driver.shortcomings()).containsExactly("SFTP cannot flush directories");
     assertThat(driver.watch("", _ -> {})).isNull();
   }
 
@@ -100,7 +100,7 @@ class SftpDriverIT extends DriverConformance {
   void aKeyOrAPasswordThatTheServerRefusesIsAMisconfigurationAtOnce() throws Exception {
     refuses(
         server.withFiles("x", server.file("other"), server.file("known_hosts")), SshServer.USER);
-    refuses(server.withPassword("x", "s3cr3t-of-nobody"), SshServer.USER);
+    refuses(server.withPassword("x", "s3cr3t-wrong"), SshServer.USER);
     refuses(server.withFiles("x", server.file("nothing"), server.file("known_hosts")), "nothing");
     refuses(
         server.withFiles("x", server.file("known_hosts"), server.file("known_hosts")),
@@ -193,7 +193,7 @@ class SftpDriverIT extends DriverConformance {
 
   @Test
   @DisplayName(
-      "B9: what was open at a server that froze is closed without waiting for it each time")
+      "B9: closing files on a frozen server does not time out once per file")
   void whatWasOpenAtAFrozenServerIsClosedSoon() throws Exception {
     driver.createRoot();
     var usual = server.settings(root, LIMIT);

@@ -11,7 +11,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// By what SMB messages are signed (B9).
+/// Tests the MAC used for SMB signing (B9).
 class AesCmacTest {
   private static final byte[] KEY = HexFormat.of().parseHex("2b7e151628aed2a6abf7158809cf4f3c");
   private static final byte[] MESSAGE =

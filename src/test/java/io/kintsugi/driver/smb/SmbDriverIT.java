@@ -32,14 +32,14 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// The whole conformance against Samba (B1, B9), and what becomes of its connections.
+/// Runs the driver conformance suite and connection failure tests against Samba (B1, B9).
 class SmbDriverIT extends DriverConformance {
   private static final Duration USUAL = ConnectionPoolSettings.USUAL.timeout();
 
-  /// Of those who are in haste: less than usual, and enough to connect on a slow machine.
+  /// Still long enough to connect on a slow machine.
   private static final Duration LIMIT = Duration.ofSeconds(5);
 
-  /// What comes within it came before the usual time-out.
+  /// Below the default timeout.
   private static final Duration SOON = Duration.ofSeconds(20);
 
   private static final AtomicInteger ROOTS = new AtomicInteger();
@@ -80,7 +80,7 @@ class SmbDriverIT extends DriverConformance {
     return true;
   }
 
-  /// The server hides links that it does not follow, and says nothing of those that it does.
+  /// Samba either hides symlinks or follows them transparently.
   @Override
   public boolean tellsLinks() {
     return false;
@@ -105,7 +105,7 @@ class SmbDriverIT extends DriverConformance {
 
   @Test
   @DisplayName(
-      "B9: where case makes no difference a file is there by the name that is listed alone")
+      "B9: on a case-insensitive share only the listed spelling is accessible")
   void whereCaseMakesNoDifferenceOnlyTheListedNameIsThere() throws Exception {
     driver.createRoot();
     driver.createSmall("Docs/A", bytes("old").array());
@@ -151,7 +151,7 @@ class SmbDriverIT extends DriverConformance {
   }
 
   @Test
-  @DisplayName("B2: a folder that may not be read is told, and hides nothing beside it")
+  @DisplayName("B2: an unreadable directory is reported and does not hide its siblings")
   void aFolderThatMayNotBeReadHidesNothingElse() throws Exception {
     driver.createRoot();
     for (var name : List.of("a", "lost+found", "z")) {
@@ -195,7 +195,7 @@ class SmbDriverIT extends DriverConformance {
 
   @Test
   void aWrongPasswordOrShareIsAMisconfigurationAtOnce() {
-    refuses(server.settings("data", "x", "s3cr3t-of-nobody", USUAL), "password");
+    refuses(server.settings("data", "x", "s3cr3t-wrong", USUAL), "password");
     refuses(server.settings("nothing", "x", SambaServer.PASSWORD, USUAL), "share");
   }
 
@@ -312,7 +312,7 @@ class SmbDriverIT extends DriverConformance {
   }
 
   @Test
-  @DisplayName("B9: a server that takes no more bytes holds nobody for longer than was said")
+  @DisplayName("B9: writes to a stalled server time out")
   void aServerThatTakesNoMoreBytesHoldsNobody() throws Exception {
     driver.createRoot();
     var usual = server.settings(root);
@@ -355,7 +355,7 @@ class SmbDriverIT extends DriverConformance {
   }
 
   @Test
-  @DisplayName("B9: a server that speaks too old a protocol says so, and keeps no thread each time")
+  @DisplayName("B9: an SMB 2 server is rejected without leaking threads")
   void aServerOfAnOldProtocolKeepsNothing() throws Exception {
     var old = "server min protocol = SMB2_02\nserver max protocol = SMB2_10";
     try (var elder = SambaServer.start(Files.createDirectory(directory.resolve("elder")), old);

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// The connections of one driver to its server (B9).
+/// Tests connection reuse, sharing and retirement (B9).
 class ConnectionPoolTest {
   private static final Duration LONG = Duration.ofMinutes(1);
 
@@ -101,7 +101,7 @@ class ConnectionPoolTest {
   }
 
   @Test
-  @DisplayName("B9: files that stay open for days keep no more connections than were said")
+  @DisplayName("B9: long-lived files do not exceed the connection limit")
   void whatStaysOpenForLongKeepsNoMoreConnectionsThanWereSaid() throws Exception {
     var pool = pool(2, LONG, Duration.ofNanos(1));
     for (int i = 0; i < 20; i++) {
@@ -115,7 +115,7 @@ class ConnectionPoolTest {
   }
 
   @Test
-  @DisplayName("B9: where a server lets no more connections in, those that there are serve all")
+  @DisplayName("B9: existing connections are shared when the server refuses more")
   void whereNoMoreAreLetInThoseThereAreServeAll() throws Exception {
     var pool = pool(4);
     var first = pool.lease("x");
@@ -123,14 +123,14 @@ class ConnectionPoolTest {
     for (int i = 0; i < 5; i++) {
       assertThat(pool.lease("x").connection()).isSameAs(first.connection());
     }
-    assertThat(exchange.refused).as("it is not asked each time").isEqualTo(1);
+    assertThat(exchange.refused).as("failed connection attempts").isEqualTo(1);
     first.connection().close();
     assertThatThrownBy(() -> pool.lease("x")).hasMessageContaining("too many");
     exchange.refusal = null;
     var silent = pool(4);
     var only = silent.lease("x");
     exchange.refusal = new DriverError.Timeout("");
-    assertThatThrownBy(() -> silent.lease("x")).hasMessageContaining("no answer");
+    assertThatThrownBy(() -> silent.lease("x")).hasMessageContaining("timed out");
     assertThat(silent.lease("x").connection()).isSameAs(only.connection());
     exchange.refusal = null;
     assertThat(pool.lease("x").connection().open).isTrue();
@@ -164,7 +164,7 @@ class ConnectionPoolTest {
     pool.lease("x").close();
     assertFails(pool, true, new DriverError.NotFound("x"), calls);
     assertThat(calls).hasValue(3);
-    assertThat(exchange.made).as("a name that is not there breaks no connection").hasSize(3);
+    assertThat(exchange.made).as("NotFound does not retire the connection").hasSize(3);
   }
 
   private static void assertFails(

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Watching a local folder (B8).
+/// Tests native watches of local directories (B8).
 class LocalDirectoryWatcherTest {
   @TempDir Path root;
 
@@ -173,7 +173,7 @@ class LocalDirectoryWatcherTest {
       assertThat(change).as("%s, after %s", wanted, told).isNotNull();
       told.add(Objects.requireNonNull(change));
     }
-    // Others that wait for what was told meanwhile find it again.
+    // Requeue the events so that later assertions can find them.
     changes.addAll(told);
   }
 
@@ -185,7 +185,7 @@ class LocalDirectoryWatcherTest {
     }
   }
 
-  /// Ours, and those that the JDK keeps behind them.
+  /// Returns the watch threads, including the JDK's.
   private static List<Thread> threads() {
     return Thread.getAllStackTraces().keySet().stream()
         .filter(thread ->
@@ -193,7 +193,7 @@ class LocalDirectoryWatcherTest {
         .toList();
   }
 
-  /// Of origins that were stopped before some may be open still, and close at any time.
+  /// May include descriptors from earlier tests that are still being closed.
   private static List<Path> inotifyDescriptors() throws IOException {
     try (var descriptors = Files.list(Path.of("/proc/self/fd"))) {
       return descriptors.filter(LocalDirectoryWatcherTest::isInotify).toList();
@@ -204,7 +204,7 @@ class LocalDirectoryWatcherTest {
     try {
       return Files.readSymbolicLink(descriptor).toString().contains("inotify");
     } catch (IOException e) {
-      // Closed since it was listed: the listing's own.
+      // The descriptor was closed after being listed.
       return false;
     }
   }

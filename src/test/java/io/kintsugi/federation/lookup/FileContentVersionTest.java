@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// What copies are to one another, and which of them is shown (B2).
+/// Tests replica comparison and conflict resolution (B2).
 class FileContentVersionTest {
   private static final Instant OLD = Instant.parse("2026-01-01T00:00:00Z");
   private static final Instant NEW = Instant.parse("2026-02-01T00:00:00Z");
@@ -42,7 +42,7 @@ class FileContentVersionTest {
   }
 
   @Test
-  @DisplayName("B2: copies of one size and hash are one entry with all its sources")
+  @DisplayName("B2: replicas with equal hashes form one version")
   void copiesOfOneHashAreTheSame() {
     var copies = List.of(seen("b", 20, 5, NEW, ONE), seen("a", 10, 5, OLD, ONE));
     for (var policy : List.of("priority", "keep_both")) {
@@ -64,7 +64,7 @@ class FileContentVersionTest {
   }
 
   @Test
-  @DisplayName("B2: of copies that differ, the policy says which is shown, or that both are")
+  @DisplayName("B2: the conflict policy selects among differing replicas")
   void thePolicyDecidesBetweenCopiesThatDiffer() {
     var copies =
         List.of(
@@ -109,7 +109,7 @@ class FileContentVersionTest {
   }
 
   @Test
-  @DisplayName("B2: a copy that may have been written to in secret gives way to one that is sure")
+  @DisplayName("B2: a replica with a changed tag loses to a verified one")
   void aDoubtfulCopyGivesWay() {
     var record = new FileRecord("a", "k", new FileStamp(5, OLD, "t"), ONE, NEW, null);
     var doubtful =

@@ -17,14 +17,14 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Pages of several sources become one listing, against the plainest model there is (B2).
+/// Compares the merge of random listings with a reference model (B2).
 class SortedListMergerProperties {
   private static final FileStamp STAMP = new FileStamp(1, Instant.EPOCH, null);
   private static final String[] PIECES = {"a", "b", "/", "-", " ", "é", "\uFF5E", "😀", ".", "0"};
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10})
-  @DisplayName("B2: the merged order is that of the bytes of keys, each once, with all its sources")
+  @DisplayName("B2: the merge yields each key once, in UTF-8 order, with all its sources")
   void theMergeIsTheSortedUnion(long seed) {
     var random = new Random(seed);
     var lines = new ArrayList<List<String>>();
@@ -48,8 +48,7 @@ class SortedListMergerProperties {
     return List.copyOf(keys);
   }
 
-  /// Asks each source for pages of any length, empty ones among them, whenever the merge wants
-  /// some.
+  /// Feeds the merger pages of random length, including empty ones.
   private static List<String> merged(
       List<Source> sources, List<List<String>> lines, Random random) {
     var merge = new SortedListMerger(sources.size());

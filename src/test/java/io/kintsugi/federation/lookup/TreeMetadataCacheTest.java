@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// B7: what is remembered of trees, and what is not.
+/// Tests caching, invalidation and the memory bound of tree metadata (B7).
 class TreeMetadataCacheTest {
   private static final Instant AT = Instant.parse("2026-05-01T00:00:00Z");
   private static final List<Silent> SILENT = List.of(new Silent("nas", "asleep"));
@@ -44,7 +44,6 @@ class TreeMetadataCacheTest {
     return new ListEntries("photos", prefix, delimiter, after, max);
   }
 
-  /// A page of all there is.
   private void learn(String... keys) {
     var page =
         new EntryPage(
@@ -78,7 +77,7 @@ class TreeMetadataCacheTest {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4})
-  @DisplayName("B7: what is remembered is listed as it would be, by pages of any length")
+  @DisplayName("B7: cached listings do not depend on the page size")
   void pagesAreAsTheyWere(long seed) {
     var random = new Random(seed);
     var all = new TreeSet<>(TreeKeyOrder.INSTANCE);
@@ -104,7 +103,7 @@ class TreeMetadataCacheTest {
   }
 
   @Test
-  @DisplayName("B7: of a folder that was only seen from above its name is remembered")
+  @DisplayName("B7: common prefixes are cached")
   void foldersAreRemembered() {
     var page = new EntryPage(List.of(entry("a")), List.of("2025/", "2026/"), null, true, List.of());
     recall.learn(recall.now(), TREE, asks("", "/", null, 1000), page);
@@ -114,14 +113,14 @@ class TreeMetadataCacheTest {
   }
 
   @Test
-  @DisplayName("B7: what was deleted or written is not remembered as it was")
+  @DisplayName("B7: stale results do not restore an invalidated key")
   void whatChangedDoesNotComeBack() {
     learn("a", "b", "c");
     long asked = recall.now();
     recall.changes("photos", "b");
     assertThat(recalled("", null, 10)).containsExactly("a", "c");
     assertThat(recall.find(TREE, "b", SILENT)).isNull();
-    // The answer to a question that was under way meanwhile.
+    // The result of a request that started before the invalidation.
     recall.learn(asked, TREE, entry("b"), List.of());
     assertThat(recall.find(TREE, "b", SILENT)).isNull();
     recall.learn(recall.now(), TREE, entry("b"), List.of());
@@ -139,7 +138,7 @@ class TreeMetadataCacheTest {
         new EntryPage(List.of(entry("a")), List.of(), null, true, List.of()));
     assertThat(recalled("", null, 10)).containsExactly("a");
     learn("a", "b", "c");
-    // Nobody told of what comes behind the page, nor what a silent origin has.
+    // Neither a truncated nor an incomplete page proves that other keys are absent.
     recall.learn(
         recall.now(),
         TREE,
@@ -178,7 +177,7 @@ class TreeMetadataCacheTest {
     assertThat(recalled("dir/", "/", 10)).containsExactly("dir/1", "dir/3");
   }
 
-  /// The last half of this one is the last of all halves.
+  /// U+1F3FF ends in the highest low surrogate.
   @Test
   void anyCharacterMayBeADelimiter() {
     var odd = Character.toString(0x1F3FF);
@@ -193,7 +192,7 @@ class TreeMetadataCacheTest {
   }
 
   @Test
-  @DisplayName("B7: the copies of who fell silent first are remembered when the next one does")
+  @DisplayName("B7: replicas on unreachable origins stay cached")
   void copiesOfTheSilentAreKept() {
     var stamp = new FileStamp(3, AT, null);
     var both = List.of(copy("nas", Copy.CHOSEN), copy("box", Copy.SAME), copy("usb", Copy.DIFFERS));
@@ -213,7 +212,7 @@ class TreeMetadataCacheTest {
     return Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();
   }
 
-  /// A page as it comes over the bus, where no two entries share anything.
+  /// Entries share no objects, as after deserialization.
   private void learnPage(int from) {
     var entries = new ArrayList<Entry>();
     for (int i = from; i < from + 1000; i++) {
@@ -232,7 +231,7 @@ class TreeMetadataCacheTest {
   }
 
   @Test
-  @DisplayName("B7, B11: what is remembered takes no more memory than it may (metadata_cache_mb)")
+  @DisplayName("B7, B11: heap use stays within metadata_cache_mb")
   void itTakesNoMoreMemoryThanItMay() {
     long limit = 20_000_000;
     recall = new TreeMetadataCache(InstantSource.fixed(AT), limit);
@@ -240,14 +239,14 @@ class TreeMetadataCacheTest {
       learnPage(1000 * i);
     }
     assertThat(recalled("photos/", "/", 1000)).isNotEmpty();
-    // Others may take and give back memory at any time, so this is over at once.
+    // Measure back to back to limit noise from other threads.
     long with = usedHeap();
     recall = new TreeMetadataCache(InstantSource.fixed(AT), limit);
     assertThat(with - usedHeap()).isBetween(limit / 3, limit * 11 / 10);
   }
 
   @Test
-  @DisplayName("B7, B11: no more is remembered than there is room for (metadata_cache_mb)")
+  @DisplayName("B7, B11: entries beyond metadata_cache_mb are evicted")
   void itKeepsToItsRoom() {
     recall = new TreeMetadataCache(InstantSource.fixed(AT), 50_000);
     var keys = new ArrayList<String>();

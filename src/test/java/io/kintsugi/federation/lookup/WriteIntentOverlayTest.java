@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// B2: what is shown of a key after it was written or deleted while origins were away.
+/// Tests which replicas a pending write intent hides (B2).
 class WriteIntentOverlayTest {
   private static final Instant MADE = Instant.parse("2026-05-01T12:00:00Z");
   private static final Instant EARLIER = MADE.minusSeconds(60);
@@ -47,36 +47,36 @@ class WriteIntentOverlayTest {
   }
 
   @Test
-  @DisplayName("a deleted key does not come back with the copy of an origin that was away")
+  @DisplayName("a tombstone hides the replica on a recovered origin")
   void aDeletedKeyDoesNotComeBack() {
     var deed = deed(Deed.DELETED, false, silent("b", null));
     assertThat(shown(deed, copy("b", stamp(3, EARLIER, "x")))).isEmpty();
   }
 
   @Test
-  @DisplayName("a file that somebody wrote there after the deletion is a new file")
+  @DisplayName("a file written after the delete is visible")
   void whatWasWrittenLaterIsShown() {
     var deed = deed(Deed.DELETED, false, silent("b", stamp(3, EARLIER, "x")));
     assertThat(shown(deed, copy("b", stamp(3, LATER, "y")))).containsExactly("b");
     assertThat(shown(deed, copy("c", stamp(3, EARLIER, "x"))))
-        .as("an origin that had confirmed: whatever is there is new")
+        .as("an origin that the intent no longer covers")
         .containsExactly("c");
   }
 
   @Test
-  @DisplayName("of an origin that told what it had, only that very file is old")
+  @DisplayName("on an observed origin only the recorded file is hidden")
   void whatWasSeenIsCoveredByItsStampAlone() {
     var deed = deed(Deed.DELETED, false, seen("a", stamp(3, EARLIER, "x"), false));
     assertThat(shown(deed, copy("a", stamp(3, EARLIER, "x")))).isEmpty();
-    assertThat(shown(deed, copy("a", stamp(3, EARLIER, "y")))).as("its rights changed").isEmpty();
+    assertThat(shown(deed, copy("a", stamp(3, EARLIER, "y")))).as("only permissions changed").isEmpty();
     assertThat(shown(deed, copy("a", stamp(4, EARLIER, "x")))).containsExactly("a");
     assertThat(shown(deed, copy("a", stamp(3, EARLIER.minusSeconds(9), "x"))))
-        .as("in doubt it is kept")
+        .as("an unrecognized file is kept")
         .containsExactly("a");
   }
 
   @Test
-  @DisplayName("a place that tells no times is no evidence: its file is kept")
+  @DisplayName("a file without a modification time stays visible")
   void withoutATimeNothingIsTakenForOld() {
     var deed = deed(Deed.DELETED, false, silent("b", null));
     assertThat(shown(deed, copy("b", stamp(3, Instant.EPOCH, null)))).containsExactly("b");
@@ -91,7 +91,7 @@ class WriteIntentOverlayTest {
 
   @Test
   @DisplayName(
-      "a writing that was broken off shows the new content where a copy stands, else the old")
+      "an interrupted write exposes either the old or the new content")
   void aBrokenWriteShowsOldOrNewAndNeverBoth() {
     var old = stamp(2, EARLIER, "old");
     var fresh = stamp(3, EARLIER.plusSeconds(1), "new");
@@ -107,7 +107,7 @@ class WriteIntentOverlayTest {
   }
 
   @Test
-  @DisplayName("what was deleted stays so if a later writing came to nothing")
+  @DisplayName("an unpublished write leaves the previous tombstone in effect")
   void whatWasDoneBeforeHoldsAgain() {
     var deed =
         new Deed(

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// What is to be done about copies that are not what they should be (B2, B10).
+/// Tests the heal and mirror decisions for replicas (B2, B10).
 class ReplicaHealPlanTest {
   private static final Instant OLD = Instant.parse("2026-01-01T00:00:00Z");
   private static final Instant NEW = Instant.parse("2026-02-01T00:00:00Z");
@@ -45,7 +45,7 @@ class ReplicaHealPlanTest {
   }
 
   @Test
-  @DisplayName("B2: only copies that may have the very bytes mend, those first that surely do")
+  @DisplayName("B2: donors must be able to match, and verified ones come first")
   void onlyCopiesThatMayHaveTheBytesMend() {
     var rotten = seen("a", 5, OLD, ONE, OTHER);
     var right = seen("b", 5, OLD, ONE, null);
@@ -67,7 +67,7 @@ class ReplicaHealPlanTest {
   }
 
   @Test
-  @DisplayName("B2: what is not surely the file that was found rotten is read again, or let be")
+  @DisplayName("B2: a changed, missing or unreachable replica is not healed")
   void whatIsNotSurelyTheRottenFileIsReadAgain() {
     var written = seen("a", new FileStamp(5, OLD, "later"), "t", ONE, OTHER);
     assertThat(remedy(List.of(written), Map.of())).isEqualTo(new Remedy.Reread(written));
@@ -83,7 +83,7 @@ class ReplicaHealPlanTest {
   }
 
   @Test
-  @DisplayName("B10: what gives way is kept aside, whatever the clocks of two places say")
+  @DisplayName("B10: an overwritten replica is backed up regardless of timestamps")
   void whatGivesWayIsKept() {
     var lead = seen("a", 5, NEW, ONE, null);
     assertThat(need("a", List.of(lead), lead)).isEqualTo(new Need.Nothing());

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/// What goes wrong while copies in trees are cared for, and holds up nothing else (B2, B10).
+/// Tests that faults during tree maintenance do not block unrelated work (B2, B10).
 @Timeout(60)
 class TreeFaultsTest extends CareBed {
   private final KintsugiException away =
@@ -63,7 +63,7 @@ class TreeFaultsTest extends CareBed {
   }
 
   @Test
-  @DisplayName("B2: a copy known to be rotten is not read while the catalog is away")
+  @DisplayName("B2: known corruption is remembered during a catalog outage")
   void rotIsKnownWhileTheCatalogIsAway() {
     origin("a").put("k", "right");
     origin("b").put("k", "right");
@@ -78,7 +78,7 @@ class TreeFaultsTest extends CareBed {
   }
 
   @Test
-  @DisplayName("B2: rot found while the catalog keeps nothing is told once, and kept later")
+  @DisplayName("B2: corruption found during a catalog outage is saved later")
   void rotIsKeptOnceTheCatalogIsBack() {
     origin("a").put("k", "right");
     origin("b").put("k", "right");
@@ -102,7 +102,7 @@ class TreeFaultsTest extends CareBed {
   }
 
   @Test
-  @DisplayName("B2: a folder or file that cannot be read is counted and named, and all else read")
+  @DisplayName("B2: verification reports and skips unreadable paths")
   void whatCannotBeReadHoldsUpNothing() {
     var a = origin("a");
     for (var path : List.of("a", "ill", "lost+found/x", "z")) {
@@ -124,7 +124,7 @@ class TreeFaultsTest extends CareBed {
   }
 
   @Test
-  @DisplayName("B2: a listing below a folder that cannot be read says that it is not complete")
+  @DisplayName("B2: an unreadable directory makes a listing incomplete")
   void aListingOverAFolderThatCannotBeReadIsNotComplete() {
     origin("a").put("a", "a");
     files.place("a").put("lost+found/x", "x");
@@ -150,7 +150,7 @@ class TreeFaultsTest extends CareBed {
   }
 
   @Test
-  @DisplayName("B10: what cannot be read is not taken for missing, and others are made equal")
+  @DisplayName("B10: mirroring does not treat unreadable files as missing")
   void whatCannotBeReadIsNotMissing() {
     origin("a").put("k", "text");
     origin("b").put("lost+found/x", "x");
@@ -164,7 +164,7 @@ class TreeFaultsTest extends CareBed {
   }
 
   @Test
-  @DisplayName("B2: a source whose folder is not there is unknown, not empty, and is not filled")
+  @DisplayName("B2: a missing source directory is unavailable, not empty")
   void aSourceWithoutItsFolderIsUnknown() {
     origin("a").put("photos/k", "text");
     var b = origin("b");
@@ -180,14 +180,14 @@ class TreeFaultsTest extends CareBed {
     ask(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
     until(() -> String.valueOf(mirrored().reason()).contains("no folder photos"));
     assertThat(b.files).isEmpty();
-    // What is said anew of a tree is no reason to refuse what it has.
+    // Updating a tree does not check its existing sources again.
     put("priority", OFF, new Source("a", "photos", 10), new Source("b", "photos", 20));
     files.place("a").gone.add("photos");
     assertFails(FailureCode.UNAVAILABLE, () -> list(""));
   }
 
   @Test
-  @DisplayName("B2: no tree is made over a folder that is not there")
+  @DisplayName("B2: a new source directory must exist")
   void noTreeIsMadeOverAFolderThatIsNotThere() {
     origin("a").gone.add("fotos");
     deploy();
@@ -195,7 +195,7 @@ class TreeFaultsTest extends CareBed {
         .satisfies(thrown -> {
           var failure = KintsugiException.from(thrown);
           assertThat(failure.code()).isEqualTo(FailureCode.VALIDATION_ERROR);
-          assertThat(failure.detail("sources[0].path")).contains("no folder fotos", "make it");
+          assertThat(failure.detail("sources[0].path")).contains("no folder fotos", "create it");
         });
     assertThat(files.trees).isEmpty();
   }
@@ -210,7 +210,7 @@ class TreeFaultsTest extends CareBed {
   }
 
   @Test
-  @DisplayName("B10: a key that cannot be brought is left with a reason, and tried again later")
+  @DisplayName("B10: a key that fails to mirror is retried with backoff")
   void aKeyThatCannotBeBroughtRests() {
     origin("a").put("a:b", "text");
     files.place("a").put("good", "text");
@@ -221,7 +221,7 @@ class TreeFaultsTest extends CareBed {
     care.bringing = gate.future();
     mountTwo(EQUAL);
     until(() -> care().mirroring() != null);
-    // One more is to follow the pass that is under way.
+    // Schedule another pass after the running one.
     ask(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
     neighbours.on(() -> {
       gate.complete();
@@ -238,7 +238,7 @@ class TreeFaultsTest extends CareBed {
   }
 
   @Test
-  @DisplayName("B2: an origin that hangs does not hold up the mending of others")
+  @DisplayName("B2: a hung origin does not block heals on other origins")
   void eachOriginIsMendedByItself() {
     origin("a").put("k", "right");
     origin("b").put("k", "right");
@@ -249,7 +249,7 @@ class TreeFaultsTest extends CareBed {
     files.place("a").hashing = gate.future();
     rot("a", "k");
     rot("b", "k");
-    // Nobody waits for the reading of the first.
+    // Do not wait for the verification, which is blocked on origin a.
     ask(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
     until(() -> text("b", "k").equals("right") && care.mended.size() == 1);
     assertThat(text("a", "k")).isEqualTo("wrong");
@@ -260,7 +260,7 @@ class TreeFaultsTest extends CareBed {
     until(() -> text("a", "k").equals("right"));
   }
 
-  /// As another node would have found it.
+  /// Corrupts a file and records that in the catalog, as another node would.
   private void rot(String origin, String path) {
     files.place(origin).put(path, "wrong");
     var known = record(origin, path);

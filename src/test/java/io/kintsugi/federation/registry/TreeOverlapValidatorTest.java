@@ -9,7 +9,7 @@ import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// B2: which folders have files in common, and what is said of trees that do.
+/// Tests the detection of overlapping trees (B2).
 class TreeOverlapValidatorTest {
   private static Tree tree(String name, String origin, String path) {
     var sources = List.of(new Source(origin, path, 1), new Source(name + "-own", "", 2));
@@ -22,7 +22,7 @@ class TreeOverlapValidatorTest {
   }
 
   @Test
-  @DisplayName("a folder overlaps itself and what is in it, and no other that begins like it")
+  @DisplayName("a directory overlaps itself and its descendants only")
   void foldersOverlapWhatIsInThem() {
     assertThat(told("photos", "nas", "photos")).hasSize(1);
     assertThat(told("photos", "nas", "photos/2026")).hasSize(1);
@@ -35,9 +35,9 @@ class TreeOverlapValidatorTest {
   }
 
   @Test
-  @DisplayName("trees made before are told with what they share, and what to do")
+  @DisplayName("the warning names the overlap and a remedy")
   void whatTheyShareIsTold() {
     assertThat(told("", "nas", "photos").getFirst())
-        .contains("trees a and b", "nas:photos", "switch writes and mirror of one of them off");
+        .contains("Trees a and b", "nas:photos", "turn off writes and mirror on one tree");
   }
 }

@@ -13,7 +13,7 @@ import java.util.Set;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// B2, C3: where a file of a tree is written.
+/// Tests the selection of write targets in a tree (B2, C3).
 class WriteTargetsTest {
   private static final Source A = new Source("a", "", 10);
   private static final Source B = new Source("b", "", 20);
@@ -63,7 +63,7 @@ class WriteTargetsTest {
   }
 
   @Test
-  @DisplayName("every source that has the key is written to, lest its old copy stays")
+  @DisplayName("every source that has the key is overwritten")
   void whatHasTheKeyIsWrittenTo() {
     state("a", "healthy", 500);
     state("b", "healthy", 500);
@@ -82,9 +82,9 @@ class WriteTargetsTest {
     assertThat(targets.must()).isEmpty();
     assertThat(targets.spare()).isEmpty();
     assertThat(targets.refused())
-        .containsEntry("a", "it has 99 bytes left")
-        .containsEntry("b", "it is read-only")
-        .containsEntry("c", "it is unhealthy");
+        .containsEntry("a", "origin has only 99 bytes free")
+        .containsEntry("b", "origin is read-only")
+        .containsEntry("c", "origin is unhealthy");
     state("c", "healthy", 500);
     assertThat(choose(Set.of(), Map.of("c", "no answer")).refused())
         .containsEntry("c", "no answer");

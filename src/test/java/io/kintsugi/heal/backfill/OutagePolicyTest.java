@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// When an origin counts as absent, and when it is back (T9, T10).
+/// Tests when an origin counts as down, out or recovered (T9, T10).
 class OutagePolicyTest {
   private static final Instant BEGIN = Instant.parse("2026-01-01T00:00:00Z");
   private static final Duration LOOK = Duration.ofSeconds(2);
@@ -33,7 +33,7 @@ class OutagePolicyTest {
     return new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, rebuildAfterMillis);
   }
 
-  /// One look, as the catalog would keep what it brings.
+  /// Runs one check and stores its decision as the catalog would.
   private Decision look(boolean here) {
     seen = OutagePolicy.stretches(seen, Map.of("disk", here), now);
     var decision = OutagePolicy.decide(policy, seen, noted, now);
@@ -42,7 +42,7 @@ class OutagePolicyTest {
     return decision;
   }
 
-  /// What it is taken for after so long; null: it is here.
+  /// Returns null if the origin has no outage.
   private @Nullable State after(Duration time, boolean here) {
     var end = now.plus(time);
     var state = look(here).states().get("disk");
@@ -82,11 +82,11 @@ class OutagePolicyTest {
   void itIsBackOnlyOnceItHasStayed() {
     after(Duration.ofMinutes(40), false);
     assertThat(after(Duration.ofMinutes(4), true)).isEqualTo(State.RETURNING);
-    assertThat(after(LOOK, false)).as("it was not back").isEqualTo(State.AWAY);
+    assertThat(after(LOOK, false)).as("the outage had not ended").isEqualTo(State.AWAY);
     assertThat(after(Duration.ofMinutes(1), false)).isEqualTo(State.ABSENT);
     after(Duration.ofMinutes(4), true);
     assertThat(after(Duration.ofMinutes(2), true)).isNull();
-    assertThat(after(Duration.ofMinutes(20), false)).as("counted anew").isEqualTo(State.AWAY);
+    assertThat(after(Duration.ofMinutes(20), false)).as("a new outage started").isEqualTo(State.AWAY);
   }
 
   @Test
@@ -98,7 +98,7 @@ class OutagePolicyTest {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3})
-  @DisplayName("T10: an origin that comes and goes every 5 to 30 s is never absent, however long")
+  @DisplayName("T10: an origin that flaps every 5 to 30 s is never out")
   void whatFlapsIsNeverAbsent(long seed) {
     var random = new Random(seed);
     boolean here = false;
@@ -107,7 +107,7 @@ class OutagePolicyTest {
       assertThat(Objects.requireNonNull(state).isAbsent()).as("flap %s", i).isFalse();
       here = !here;
     }
-    assertThat(after(Duration.ofMinutes(2), false)).as("gone for good").isEqualTo(State.ABSENT);
+    assertThat(after(Duration.ofMinutes(2), false)).as("continuously down").isEqualTo(State.ABSENT);
   }
 
   @Test

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/// What would have to move to even origins out (C6).
+/// Tests the selection of rebalancing moves (C6).
 class PoolImbalanceTest {
   private static final long MB = 1_000_000;
 

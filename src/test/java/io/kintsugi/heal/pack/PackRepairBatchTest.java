@@ -29,8 +29,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Copies in packs are mended together, and whatever is out of the ordinary is mended alone (A5,
-/// A6).
+/// Tests batched repair of packed copies and its fallback to single repairs (A5, A6).
 class PackRepairBatchTest {
   private static final int COUNT = 12;
 
@@ -79,7 +78,7 @@ class PackRepairBatchTest {
   }
 
   private SettleHeal settled() throws InterruptedException {
-    return Objects.requireNonNull(near.catalog.settled.poll(20, SECONDS), "not settled");
+    return Objects.requireNonNull(near.catalog.settled.poll(20, SECONDS), "no heal result");
   }
 
   private void awaitEnds(int count) throws InterruptedException {
@@ -92,7 +91,7 @@ class PackRepairBatchTest {
     return near.catalog.segment(stored).locations().getFirst();
   }
 
-  /// The new copy is byte for byte the writer's, and lies in a pack.
+  /// Asserts that the new copy is packed and identical to the original.
   private void assertMended(StoredSegment stored) {
     var segment = near.catalog.segment(stored);
     var at = first(stored);
@@ -148,7 +147,7 @@ class PackRepairBatchTest {
     assertThat(near.catalog.mends).isEmpty();
     for (var stored : all) {
       var at = first(stored);
-      assertThat(at.originId()).as("elsewhere, or where it was").isIn("disk-a", "disk-d", "disk-e");
+      assertThat(at.originId()).as("original or spare origin").isIn("disk-a", "disk-d", "disk-e");
       if (at.originId().equals("disk-a")) {
         assertThat(at).isEqualTo(stored.segment().locations().getFirst());
       } else {
@@ -164,7 +163,7 @@ class PackRepairBatchTest {
     for (int i = 0; i < COUNT; i++) {
       settled();
     }
-    assertThat(near.catalog.mends).as("each was looked at alone").isEmpty();
+    assertThat(near.catalog.mends).as("no batch commit").isEmpty();
   }
 
   @Test

@@ -12,7 +12,7 @@ class BatchClaimPolicyTest {
   private final BatchClaimPolicy search = new BatchClaimPolicy(time);
 
   @Test
-  @DisplayName("small segments are looked for at each claim for as long as there are some")
+  @DisplayName("every claim searches for small segments while some are found")
   void whileThereAreSome() {
     assertThat(search.max()).isEqualTo(512);
     search.found(1);
@@ -20,7 +20,7 @@ class BatchClaimPolicyTest {
   }
 
   @Test
-  @DisplayName("after a look in vain there is none for two seconds, unless damage is reported")
+  @DisplayName("an empty search pauses searching for two seconds unless damage is reported")
   void inVain() {
     search.found(0);
     time.pass(Duration.ofMillis(1_999));

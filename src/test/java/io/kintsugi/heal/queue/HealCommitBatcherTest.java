@@ -25,7 +25,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Many repairs of files end in one transaction, and alone where that does not do (A5, A6).
+/// Tests batched commits of file repairs and their fallback to single commits (A5, A6).
 class HealCommitBatcherTest {
   private static final int COUNT = 12;
 
@@ -52,7 +52,7 @@ class HealCommitBatcherTest {
     vertx.close().await(20, SECONDS);
   }
 
-  /// How each of them ended.
+  /// Heals all segments and returns the outcomes.
   private List<String> heal(String mode) throws Exception {
     all.forEach(stored ->
         near.catalog.damaged(stored, mode, HealFixture.damages(stored, ShardStatus.MISSING, 0)));
@@ -61,7 +61,7 @@ class HealCommitBatcherTest {
     vertx.deployVerticle(new HealVerticle(), options).await(20, SECONDS);
     var outcomes = new ArrayList<String>();
     while (outcomes.size() < COUNT) {
-      outcomes.add(Objects.requireNonNull(ended.poll(20, SECONDS), "no end").outcome());
+      outcomes.add(Objects.requireNonNull(ended.poll(20, SECONDS), "no heal event").outcome());
     }
     return outcomes;
   }
@@ -89,7 +89,7 @@ class HealCommitBatcherTest {
     assertThat(heal("Background")).containsOnly("healed");
     all.forEach(this::assertMended);
     var first = near.catalog.mends.remove();
-    assertThat(near.catalog.mends).as("asked again, for it may have been done").contains(first);
+    assertThat(near.catalog.mends).as("retried because the result was unknown").contains(first);
     assertThat(near.catalog.settled).hasSize(COUNT);
   }
 

@@ -8,7 +8,7 @@ import io.kintsugi.contract.model.ShardStatus;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/// Which copies go where a shard is there more than once.
+/// Tests which copies of a duplicated shard are dropped.
 class ExcessReplicaPolicyTest {
   private static final String WRITE = "000000000000000a0000000000000001";
   private static final String FIRST = "000000000000000a0000000000000002";
@@ -28,7 +28,7 @@ class ExcessReplicaPolicyTest {
     var first = copy(FIRST, ShardStatus.HEALTHY, true);
     var added = copy(ADDED, ShardStatus.HEALTHY, true);
     assertThat(trims(true, added, first)).containsExactly(new Trim(3, ADDED, FIRST));
-    assertThat(trims(false, added, first)).as("nobody asked for it").isEmpty();
+    assertThat(trims(false, added, first)).as("intact copies are not included").isEmpty();
   }
 
   @Test
@@ -37,7 +37,7 @@ class ExcessReplicaPolicyTest {
     var added = copy(ADDED, ShardStatus.HEALTHY, false);
     assertThat(trims(true, added, first)).isEmpty();
     assertThat(trims(true, copy(ADDED, ShardStatus.HEALTHY, true), first))
-        .as("the one that was looked at stays")
+        .as("the verified copy is retained")
         .containsExactly(new Trim(3, FIRST, ADDED));
   }
 
@@ -61,10 +61,10 @@ class ExcessReplicaPolicyTest {
         .as("its origin may come back")
         .isEmpty();
     assertThat(trims(false, absent, added))
-        .as("its origin is here, and cannot read it")
+        .as("unreadable on a stable origin")
         .containsExactly(new Trim(3, FIRST, ADDED));
     assertThat(trims(false, absent, copy(ADDED, ShardStatus.HEALTHY, false)))
-        .as("nobody has read the other")
+        .as("the other copy is unverified")
         .isEmpty();
     assertThat(trims(true, added)).isEmpty();
     assertThat(
@@ -93,12 +93,12 @@ class ExcessReplicaPolicyTest {
     assertThat(
             ExcessReplicaPolicy.damaged(
                 List.of(sound, copy(ADDED, ShardStatus.ABSENT, false)), _ -> true))
-        .as("what is absent may come back sound")
+        .as("an absent copy may return intact")
         .isEmpty();
     assertThat(
             ExcessReplicaPolicy.damaged(
                 List.of(rotten, copy(FIRST, ShardStatus.MISSING, true)), _ -> true))
-        .as("a shard without a sound copy is for the plan")
+        .as("a shard without an intact copy needs a rebuild")
         .isEmpty();
   }
 }

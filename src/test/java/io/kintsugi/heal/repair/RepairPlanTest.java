@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/// What is decided for every pattern of loss (A6, T1, T7, T14).
+/// Tests the repair decision for every loss pattern (A6, T1, T7, T14).
 class RepairPlanTest {
   private static ShardObservation shard(int index, ShardStatus evidence) {
     return ShardObservation.of(location(index), evidence, true, "");
@@ -81,7 +81,7 @@ class RepairPlanTest {
     for (int away = 1; away < 1 << layout.shards(); away++) {
       var shards = shards(layout, away, ShardStatus.UNREACHABLE);
       assertThat(RepairPlan.of(layout, shards, Set.of())).isInstanceOf(RepairPlan.NotNow.class);
-      // One is really lost as well: of those that are not away, the first.
+      // Also corrupt the first reachable shard.
       int first = Integer.numberOfTrailingZeros(~away);
       if (first < layout.shards()) {
         shards.set(first, shard(first, ShardStatus.CORRUPT));
@@ -104,7 +104,7 @@ class RepairPlanTest {
         .isInstanceOf(RepairPlan.Unrecoverable.class);
   }
 
-  /// T14, T9: what is absent is built anew where that can be done, and is never a loss for good.
+  /// Covers T9 and T14.
   @Test
   void whatIsAbsentIsATargetAndMayYetReturn() {
     var layout = new ErasureLayout(4, 2);

@@ -17,7 +17,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// The five names of a repair (A6), and when a task is tried again.
+/// Tests repair strategy names (A6), the retry schedule and stripe reconstruction.
 class RepairStrategyClassifierTest {
   private static ShardObservation lost(int index) {
     return ShardObservation.of(

@@ -12,7 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.EnumSource.Mode;
 
-/// Which whole copies are given up when their origin is drained (C3, C6).
+/// Tests which replicas are dropped when their origin is drained (C3, C6).
 class ReplicaReleasePlanTest {
   private static ShardObservation copy(int index, ShardStatus evidence, boolean deep) {
     return ShardObservation.of(
@@ -47,9 +47,9 @@ class ReplicaReleasePlanTest {
     var one = copy(0, ShardStatus.HEALTHY, true);
     assertThat(release(2, one)).isInstanceOf(ReplicaReleasePlan.NotNow.class);
     assertThat(release(null, one)).isInstanceOf(ReplicaReleasePlan.NotNow.class);
-    assertThat(release(0)).as("one always stays").isInstanceOf(ReplicaReleasePlan.NotNow.class);
+    assertThat(release(0)).as("at least one replica must remain").isInstanceOf(ReplicaReleasePlan.NotNow.class);
     assertThat(release(2, one, copy(1, ShardStatus.ABSENT, false)))
-        .as("what is absent may not return")
+        .as("an absent replica does not count")
         .isInstanceOf(ReplicaReleasePlan.NotNow.class);
   }
 

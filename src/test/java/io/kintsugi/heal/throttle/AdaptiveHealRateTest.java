@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// How fast heals may go (A9), second by second.
+/// Tests the heal rate controller against simulated client latency (A9).
 class AdaptiveHealRateTest {
   private static final Load QUIET = new Load(2, 100, 4, 10);
   private static final Load FELT = new Load(2, 100, 4, 40);
@@ -30,13 +30,13 @@ class AdaptiveHealRateTest {
     return after(AdaptiveHealRate.START, 30, QUIET, false);
   }
 
-  /// A foreground that begins to feel heals at a rate, and more with each percent beyond it.
+  /// Models clients whose latency rises linearly once the heal rate exceeds `knee`.
   private static Load kneed(long rate, long knee) {
     double beyond = Math.max(0, (rate - knee) / (double) knee);
     return new Load(2, 100, 4 + 8 * beyond, 10 + 100 * beyond);
   }
 
-  /// The rates of so many seconds.
+  /// Returns the rate for each simulated second.
   private static List<Long> rates(AdaptiveHealRate from, int seconds, long knee) {
     var rates = new ArrayList<Long>();
     var now = from;
@@ -61,7 +61,7 @@ class AdaptiveHealRateTest {
   }
 
   @Test
-  @DisplayName("A9: under load heals begin with caution")
+  @DisplayName("A9: under load heals start at the initial rate")
   void underLoadHealsBeginWithCaution() {
     assertThat(busy().bytesPerSecond()).isEqualTo(AdaptiveHealRate.CAUTIOUS);
     var learnt = after(busy(), 3, Load.NONE, false);
@@ -70,7 +70,7 @@ class AdaptiveHealRateTest {
   }
 
   @Test
-  @DisplayName("A9: whoever comes while heals are alone does not wait for the next look")
+  @DisplayName("A9: client activity limits the rate immediately")
   void whoeverComesWhileHealsAreAloneDoesNotWait() {
     assertThat(AdaptiveHealRate.START.woken().bytesPerSecond()).isEqualTo(AdaptiveHealRate.FLOOR);
     var known = after(busy(), 3, Load.NONE, false);
@@ -92,7 +92,7 @@ class AdaptiveHealRateTest {
   }
 
   @Test
-  @DisplayName("A9: whom heals slow down, to him they give way within seconds")
+  @DisplayName("A9: high client latency reduces the rate within seconds")
   void whomHealsSlowDownTheyGiveWayTo() {
     var fast = after(busy(), 60, QUIET, true);
     assertThat(fast.bytesPerSecond()).isEqualTo(AdaptiveHealRate.TOP);
@@ -101,7 +101,7 @@ class AdaptiveHealRateTest {
   }
 
   @Test
-  @DisplayName("A9: answers that are slower in the middle count, however short the longest are")
+  @DisplayName("A9: a higher median reduces the rate even if p99 is unchanged")
   void slowerAnswersInTheMiddleCount() {
     var fast = after(busy(), 30, QUIET, true);
     var second = fast.next(new Load(2, 100, 8, 10), true);
@@ -111,7 +111,7 @@ class AdaptiveHealRateTest {
   }
 
   @Test
-  @DisplayName("A9: below the floor heals never go, however long others wait")
+  @DisplayName("A9: the rate never drops below the minimum")
   void belowTheFloorItNeverGoes() {
     var now = busy();
     for (int second = 0; second < 600; second++) {
@@ -125,7 +125,7 @@ class AdaptiveHealRateTest {
     var heavier = new Load(20, 900, 20, 60);
     var now = after(busy(), 90, heavier, true);
     assertThat(now.slowest().usualMillis()).isBetween(45.0, 60.0);
-    assertThat(now.ceiling()).as("what it was taken for").isZero();
+    assertThat(now.ceiling()).as("the false ceiling is discarded").isZero();
     assertThat(now.bytesPerSecond()).isGreaterThan(AdaptiveHealRate.CAUTIOUS);
   }
 
@@ -138,7 +138,7 @@ class AdaptiveHealRateTest {
   }
 
   @Test
-  @DisplayName("A9: one slow second is none of the heals' doing")
+  @DisplayName("A9: a single latency spike is ignored")
   void oneSlowSecondIsBorne() {
     var fast = after(busy(), 20, QUIET, true);
     var hiccup = fast.next(new Load(2, 100, 40, 400), true);
@@ -147,19 +147,19 @@ class AdaptiveHealRateTest {
   }
 
   @Test
-  @DisplayName("A9: heals remember the rate at which they were felt")
+  @DisplayName("A9: the rate that slowed clients becomes the ceiling")
   void theRateAtWhichTheyWereFeltIsRemembered() {
     var fast = after(busy(), 20, QUIET, true);
     var felt = fast.next(FELT, true).next(FELT, true);
     assertThat(felt.ceiling()).isGreaterThanOrEqualTo(fast.bytesPerSecond());
     assertThat(felt.bytesPerSecond()).isEqualTo(felt.ceiling() / 2);
     var still = after(felt, 3, FELT, true);
-    assertThat(still.ceiling()).as("the same trouble still").isEqualTo(felt.ceiling());
+    assertThat(still.ceiling()).as("unchanged during one slowdown").isEqualTo(felt.ceiling());
     assertThat(still.bytesPerSecond()).isLessThan(felt.bytesPerSecond());
   }
 
   @Test
-  @DisplayName("A9: three quarters of the ceiling are there within seconds, the rest in a minute")
+  @DisplayName("A9: the rate recovers to 75% of the ceiling in seconds and the rest in a minute")
   void farBelowTheCeilingTheyAreFastAndNearItSlow() {
     var felt = after(after(busy(), 20, QUIET, true), 2, FELT, true);
     var calm = after(felt, 12, QUIET, true);
@@ -168,12 +168,12 @@ class AdaptiveHealRateTest {
     var minute = after(calm, 40, QUIET, true);
     assertThat(minute.bytesPerSecond()).isLessThanOrEqualTo(felt.ceiling());
     assertThat(after(minute, 100, QUIET, true).bytesPerSecond())
-        .as("nobody feels it there this time")
+        .as("probes above the ceiling")
         .isGreaterThan(felt.ceiling());
   }
 
   @Test
-  @DisplayName("A9: what is felt near the floor does not keep heals there")
+  @DisplayName("A9: a slowdown near the minimum rate does not pin the rate there")
   void nearTheFloorNothingIsRemembered() {
     var low = after(after(busy(), 11, FELT, true), 6, QUIET, true);
     assertThat(low.bytesPerSecond())
@@ -207,7 +207,7 @@ class AdaptiveHealRateTest {
   }
 
   @Test
-  @DisplayName("A9: after a long time without anybody the ceiling is forgotten")
+  @DisplayName("A9: the ceiling expires after a long idle period")
   void aLongSilenceMakesThemForget() {
     var settled = settled(40_000_000);
     assertThat(after(settled, AdaptiveHealRate.FORGETTING_SECONDS - 1, Load.NONE, true).ceiling())
@@ -218,7 +218,7 @@ class AdaptiveHealRateTest {
 
   @ParameterizedTest
   @ValueSource(longs = {5_000_000, 20_000_000, 60_000_000, 200_000_000})
-  @DisplayName("A9: once the ceiling is known, heals are felt in one second of a hundred at most")
+  @DisplayName("A9: with a known ceiling clients are slowed at most 1% of the time")
   void theySettleBelowTheKnee(long knee) {
     var rates = rates(settled(knee), 1_000, knee);
     long felt = rates.stream().filter(rate -> kneed(rate, knee).p99Millis() > 15).count();
@@ -229,7 +229,7 @@ class AdaptiveHealRateTest {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5})
-  @DisplayName("A9: seconds that differ by chance do not drive heals to the floor")
+  @DisplayName("A9: latency noise does not drive the rate to the minimum")
   void theyBearNoise(long seed) {
     var random = new Random(seed);
     long knee = 60_000_000;
@@ -254,9 +254,9 @@ class AdaptiveHealRateTest {
     assertThat(late.stream().filter(rate -> rate > 12_000_000).count()).isLessThanOrEqualTo(4);
   }
 
-  /// A foreground that heals slow down in proportion: the pace settles where they are hardly felt.
+  /// Models client latency that is proportional to the heal rate.
   @Test
-  @DisplayName("A9: the foreground's p99 settles near its usual, and heals still progress")
+  @DisplayName("A9: client p99 stays near its baseline while heals progress")
   void itSettlesWhereHealsAreHardlyFelt() {
     LongToDoubleFunction p99 = rate -> 10 + rate / 4e6;
     var now = busy();

@@ -10,7 +10,7 @@ import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// One bucket of bytes for each origin (A9), in simulated time.
+/// Tests the per-origin heal rate limit in simulated time (A9).
 class PerOriginTokenBucketTest {
   private static final long RATE = 1_000_000;
   private static final int PIECE = 100_000;
@@ -31,7 +31,7 @@ class PerOriginTokenBucketTest {
   }
 
   @Test
-  @DisplayName("A9: over any while no more moves than the rate and one bucket")
+  @DisplayName("A9: throughput never exceeds the rate plus one burst")
   void theRateIsObeyed() {
     throttle.setRate(RATE);
     var turns = take("a", 200);

@@ -17,13 +17,13 @@ import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
 
-/// What a rebuild makes of shards that no change tells of (G1).
+/// Tests the adoption of unjournaled versions (G1).
 class UnjournaledVersionValidatorTest {
   private static final WriteId FIRST = new WriteId(7, 1);
   private static final WriteId ANEW = new WriteId(7, 9);
   private static final List<String> ORIGINS = List.of("a", "b", "c", "d", "e");
 
-  /// Shards of one writing of one object of a single segment.
+  /// Returns shards from one write of a single-segment object.
   private static List<Sound> shards(WriteId writeId, ErasureGeometry geometry, int count) {
     var draft =
         new PartialManifest(
@@ -71,7 +71,7 @@ class UnjournaledVersionValidatorTest {
     var judged =
         UnjournaledVersionValidator.judge(shards(FIRST, new ErasureGeometry(3, 2), 2), ORIGINS);
     assertThat(judged.version()).isNull();
-    assertThat(judged.refusal()).contains("segment 0 is not whole");
+    assertThat(judged.refusal()).contains("segment 0 is incomplete");
   }
 
   @Test

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
-/// When a further shard is read beside one that is late (G3).
+/// Tests when a late read is hedged (G3).
 class HedgeDecisionTest {
   private static final long MILLI = 1_000_000;
 

@@ -104,7 +104,7 @@ class ReadSourceSelectionTest {
     assertThat(choose(2, 2)).isEqualTo("direct [2]");
   }
 
-  /// However doubtful the others are: else a read would wait for ever for what it gave up.
+  /// Otherwise a read could wait forever for a replica that it has already replaced.
   @Test
   void whatIsLateIsWaitedForLast() {
     sound(0, 2);
@@ -154,7 +154,7 @@ class ReadSourceSelectionTest {
         .isEqualTo(new ReadSourceSelection.Direct(List.of(shards.get(0))));
   }
 
-  /// B3: the priority dominates, whatever the latency, and whatever it costs to decode.
+  /// B3: priority outranks both latency and decoding cost.
   @Test
   void aWholeStripeIsReadFromTheOriginsThatComeFirst() {
     ranked(0, rank(HEALTHY, 200, 1));

@@ -51,7 +51,7 @@ class SegmentRangeResolverTest {
     assertThat(resolve(10, null, null, -4L)).isInstanceOf(SegmentRangeResolver.Malformed.class);
   }
 
-  /// Segments of parts count their offsets from the part, so only their order and sizes tell.
+  /// Offsets of part segments are relative to the part, so only order and size determine positions.
   @Test
   void aRangeIsCutAtTheBordersOfSegments() {
     var segments = List.of(segment(0, 10), segment(1, 0), segment(2, 5), segment(3, 20));

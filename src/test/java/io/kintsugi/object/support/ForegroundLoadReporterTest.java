@@ -13,11 +13,11 @@ import java.util.Objects;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.Test;
 
-/// The data path says how it is doing, so that background work can give way (A9).
+/// Tests the load reports that throttle background work (A9).
 class ForegroundLoadReporterTest extends InHouse {
   private final LinkedBlockingQueue<LoadReported> reports = new LinkedBlockingQueue<>();
 
-  /// It may have been idle between two of them, too.
+  /// Ignores idle reports between the operations.
   private List<LoadReported> untilIdleAfter(long operations) throws InterruptedException {
     var seen = new ArrayList<LoadReported>();
     var next = Objects.requireNonNull(reports.poll(30, SECONDS), "no report");
@@ -40,13 +40,13 @@ class ForegroundLoadReporterTest extends InHouse {
     house.put("b", body);
     house.get("a", null, null, null);
     var seen = untilIdleAfter(3);
-    assertThat(seen.getFirst().inFlight()).as("the first is told of at once").isEqualTo(1);
+    assertThat(seen.getFirst().inFlight()).as("the first request is reported immediately").isEqualTo(1);
     assertThat(seen.getFirst().operations()).isZero();
     assertThat(operations(seen)).isEqualTo(3);
     assertThat(seen).allMatch(load -> load.p50Millis() <= load.p99Millis());
     assertThat(seen).anyMatch(load -> load.p99Millis() > 0);
     assertThat(seen).extracting(LoadReported::source).containsOnly(seen.getFirst().source());
-    assertThat(reports.poll(2, SECONDS)).as("silence is told once").isNull();
+    assertThat(reports.poll(2, SECONDS)).as("idleness is reported only once").isNull();
   }
 
   @Test

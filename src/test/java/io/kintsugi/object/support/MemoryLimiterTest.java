@@ -23,7 +23,7 @@ class MemoryLimiterTest {
   }
 
   @Test
-  @DisplayName("F2: Slow readers of long objects keep nobody from small ones")
+  @DisplayName("F2: slow readers of large objects do not starve small requests")
   void slowReadersOfLongObjectsKeepNobodyFromSmallOnes() {
     int entered = 0;
     for (int i = 0; i < 20; i++) {

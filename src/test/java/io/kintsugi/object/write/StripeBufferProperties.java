@@ -23,7 +23,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Cutting, coding and putting together again (A6).
+/// Round-trip properties of striping, encoding and decoding (A6).
 class StripeBufferProperties {
   private static final WriteId WRITE = new WriteId(7, 9);
 
@@ -51,8 +51,8 @@ class StripeBufferProperties {
     }
   }
 
-  /// Whatever m shards are lost, whole stripes and single bytes beside the borders of cells come
-  /// back, also where the last cells are padding.
+  /// Covers full stripes and single bytes at cell boundaries for every choice of k shards,
+  /// including cells that are only padding.
   @ParameterizedTest
   @CsvSource({"2, 1", "3, 2", "4, 2", "6, 2", "6, 3", "8, 4", "10, 4", "12, 4"})
   void everyLossIsMendedBesideEveryBorder(int k, int m) {

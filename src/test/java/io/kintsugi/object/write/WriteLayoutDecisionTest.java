@@ -57,7 +57,7 @@ class WriteLayoutDecisionTest {
   }
 
   @Test
-  @DisplayName("C1: Replicated writes to all that can be written, or is refused with too few")
+  @DisplayName("C1: Replicated uses all writable origins and refuses writes below the quorum")
   void copiesGoEverywhereAndNeverToFewerThanMustBeFlushed() {
     var wanted = new ErasureLayout(6, 2);
     assertThat(everywhere(wanted, 5, 3))
@@ -70,8 +70,7 @@ class WriteLayoutDecisionTest {
     assertThat(everywhere(wanted, 0, 1)).isInstanceOf(WriteLayoutDecision.Refuse.class);
     assertThat(everywhere(wanted, 40, 10))
         .hasToString(
-            "Refuse[reason=10 copies must be flushed (replication_factor, min_healthy_backends), and"
-                + " no object has more than 9]");
+            "Refuse[reason=10 durable replicas are required (replication_factor, min_healthy_backends), but the maximum is 9]");
     var full = new Placement(origins(2), 8, 1, 3);
     assertThat(WriteLayoutDecision.code(wanted, "degrade", full))
         .isEqualTo(FailureCode.STORAGE_ERROR);

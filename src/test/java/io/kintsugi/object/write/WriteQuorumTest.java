@@ -45,7 +45,7 @@ class WriteQuorumTest {
   }
 
   @Test
-  @DisplayName("C1: copies everywhere are acknowledged once as many as wished are flushed")
+  @DisplayName("C1: replicated writes are acknowledged at the configured quorum")
   void ofCopiesEverywhereAsManyAsWishedSuffice() {
     assertThat(WriteQuorum.decide(new WriteQuorum.Tally(5, 3, 2, 0), 10, 200))
         .isEqualTo(new WriteQuorum.Wait());

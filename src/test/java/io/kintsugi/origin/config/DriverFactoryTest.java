@@ -12,7 +12,7 @@ import java.util.Map;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// B9, B11: where the credentials of an origin come from, and which places are one.
+/// Tests credential resolution and overlap detection (B9, B11).
 class DriverFactoryTest {
   private static final Map<String, String> ENVIRONMENT =
       Map.of("AWS_ACCESS_KEY_ID", "a", "AWS_SECRET_ACCESS_KEY", "s", "MY_KEY", "mine");
@@ -38,7 +38,7 @@ class DriverFactoryTest {
 
   @Test
   @DisplayName(
-      "B11: a bucket of which no credentials are said is opened by those of the environment")
+      "B11: an S3 origin without credentials uses the AWS environment variables")
   void bucketsHaveTheUsualVariables() {
     assertThat(credentials(Map.of(), OriginCredentials.NONE))
         .isEqualTo(Map.of("access_key", "a", "secret_key", "s"));
@@ -61,7 +61,7 @@ class DriverFactoryTest {
 
   @Test
   @DisplayName(
-      "B2: one origin within another is in the same place, on a disk, a server, in a bucket")
+      "B2: nested local, SFTP and S3 locations overlap")
   void whatLiesWithinAnotherIsInOnePlace() {
     assertThat(collide("local", Map.of("path", "/a"), Map.of("path", "/a/b"))).isTrue();
     assertThat(collide("local", Map.of("path", "/a"), Map.of("path", "/ab"))).isFalse();

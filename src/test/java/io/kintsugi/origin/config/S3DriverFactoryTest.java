@@ -10,7 +10,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/// Origins that are buckets, as they are defined (B1, C2).
+/// Tests the capacity setting of S3 origins (B1, C2).
 @ExtendWith(VertxExtension.class)
 class S3DriverFactoryTest {
   private static OriginDefinition bucket(long capacityBytes) {

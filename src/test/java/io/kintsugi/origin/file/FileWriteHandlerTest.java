@@ -51,12 +51,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// B2, F2: files written to and taken from an origin for plain files, on a real folder.
+/// Tests writing and removing user files on a real directory (B2, F2).
 @ExtendWith(VertxExtension.class)
 class FileWriteHandlerTest {
   private static final String ID = "nas";
 
-  /// Notes which folders are flushed.
   private static final class Flushes extends ForwardingDriver {
     private final List<String> flushed;
 
@@ -65,7 +64,7 @@ class FileWriteHandlerTest {
       this.flushed = flushed;
     }
 
-    /// Some names lie on another disk than the root.
+    /// Simulates a separate file system below `mounted/`.
     @Override
     public void move(String from, String to) throws DriverException {
       if (from.startsWith("mounted/")) {
@@ -103,7 +102,6 @@ class FileWriteHandlerTest {
     return house.ask(OriginFileWriteContract.BEGIN_FILE.at(ID), new BeginFile(path, size));
   }
 
-  /// A draft that holds these bytes and waits to be sealed.
   private String filled(String path, byte[] bytes) throws Exception {
     return filled(begin(path, bytes.length), bytes);
   }
@@ -139,11 +137,11 @@ class FileWriteHandlerTest {
   }
 
   @Test
-  @DisplayName("B2: the folder that a tree lies over is not made in passing, nor taken away")
+  @DisplayName("B2: the required directory is never created or removed")
   void theFolderOfATreeIsNotMadeInPassing() throws Exception {
     var begin = OriginFileWriteContract.BEGIN_FILE.at(ID);
     var request = new BeginFile("disk/a/k", 1, null, "disk");
-    assertFails(FailureCode.UNAVAILABLE, () -> house.ask(begin, request), "no folder disk");
+    assertFails(FailureCode.UNAVAILABLE, () -> house.ask(begin, request), "no directory disk");
     assertThat(files.resolve("disk")).doesNotExist();
     Files.createDirectory(files.resolve("disk"));
     var draft = house.ask(begin, request).draft();
@@ -171,7 +169,7 @@ class FileWriteHandlerTest {
   }
 
   @Test
-  @DisplayName("a file is nowhere to be seen until it is published whole, under a plain path")
+  @DisplayName("A file is invisible until it is published")
   void nothingIsSeenBeforeItIsPublished() throws Exception {
     var bytes = new byte[2_000_000];
     new Random(1).nextBytes(bytes);
@@ -186,7 +184,7 @@ class FileWriteHandlerTest {
   }
 
   @Test
-  @DisplayName("F2: whoever publishes a file flushes the folders above it that others made")
+  @DisplayName("F2: publishing syncs parent directories that other writers created")
   void whoeverPublishesFlushesTheFoldersAbove() throws Exception {
     Files.createDirectory(files.resolve("there"));
     var first = sealed("there/new/a", new byte[1]);
@@ -196,18 +194,18 @@ class FileWriteHandlerTest {
     assertThat(flushed).contains("", "there", "there/new");
     flushed.clear();
     publish(first, null);
-    assertThat(flushed).as("known to be flushed").containsExactly("there/new");
+    assertThat(flushed).as("parents already synced").containsExactly("there/new");
     for (var name : List.of("a", "b", "")) {
       Files.delete(files.resolve("there/new/" + name));
     }
     var third = sealed("there/new/c", new byte[1]);
     flushed.clear();
     publish(third, null);
-    assertThat(flushed).as("made anew").containsExactly("there", "there/new");
+    assertThat(flushed).as("directory recreated").containsExactly("there", "there/new");
   }
 
   @Test
-  @DisplayName("a copy that is brought bears the time that it is told to")
+  @DisplayName("A file gets the requested modification time")
   void aFileBearsTheTimeThatItIsToldTo() throws Exception {
     var time = Instant.parse("2020-02-03T04:05:06.789Z");
     var begun =
@@ -225,7 +223,7 @@ class FileWriteHandlerTest {
   }
 
   @Test
-  @DisplayName("what is discarded, or never came whole, leaves nothing")
+  @DisplayName("Discarded and incomplete writes leave no files")
   void whatIsNotPublishedLeavesNothing() throws Exception {
     house.ask(
         OriginFileWriteContract.DISCARD_FILE.at(ID), new DiscardFile(sealed("a", new byte[10])));
@@ -240,7 +238,7 @@ class FileWriteHandlerTest {
         INVALID_REQUEST,
         () -> house.ask(OriginFileWriteContract.SEAL_FILE.at(ID), new SealFile(begun.draft())),
         "fewer bytes");
-    // What vanishes while it is listed is an exception.
+    // The listing throws if a file is deleted concurrently.
     await()
         .ignoreExceptionsInstanceOf(UncheckedIOException.class)
         .untilAsserted(() -> assertThat(names()).isEmpty());
@@ -248,7 +246,7 @@ class FileWriteHandlerTest {
 
   @Test
   @DisplayName(
-      "an old file is replaced in one step, and only over what is expected if that is said")
+      "Publishing replaces a file only if the precondition holds")
   void anOldFileIsReplacedInOneStep() throws Exception {
     Files.writeString(files.resolve("k"), "old");
     var seen = find("k");
@@ -265,7 +263,7 @@ class FileWriteHandlerTest {
   }
 
   @Test
-  @DisplayName("a writing that comes to nothing leaves no folder that keeps a file from its name")
+  @DisplayName("A discarded write removes the directories it created")
   void noFolderStays() throws Exception {
     Files.createDirectories(files.resolve("there"));
     var draft = begin("new/deep/file", 1).draft();
@@ -279,7 +277,7 @@ class FileWriteHandlerTest {
   }
 
   @Test
-  @DisplayName("paths that collide with files and folders, or lead out, are refused")
+  @DisplayName("Conflicting, malformed and reserved paths are rejected")
   void pathsThatCannotBeAreRefused() throws Exception {
     Files.writeString(files.resolve("file"), "x");
     Files.createDirectories(files.resolve("folder/inner"));
@@ -290,11 +288,11 @@ class FileWriteHandlerTest {
     assertFails(CONFLICT, () -> begin("out", 1), "file-is-folder");
     for (var path :
         List.of("../x", "a/../../x", "/etc/passwd", "", "a//b", "a/", "a/.kintsugi-0.part")) {
-      assertFails(INVALID_REQUEST, () -> begin(path, 1), "not the path");
+      assertFails(INVALID_REQUEST, () -> begin(path, 1), "Invalid file path");
     }
-    // Some places do not tell small letters from large ones.
+    // Some backends are case-insensitive.
     for (var own : List.of(".kintsugi-recipes/x", ".Kintsugi-quarantine/kept")) {
-      assertFails(INVALID_REQUEST, () -> begin(own, 1), "no plain file");
+      assertFails(INVALID_REQUEST, () -> begin(own, 1), "reserved");
     }
     assertThat(names()).containsExactly("file");
     publish(sealed("objects/x", new byte[1]), null);
@@ -302,7 +300,7 @@ class FileWriteHandlerTest {
   }
 
   @Test
-  @DisplayName("a file is removed only if it is the one that is meant")
+  @DisplayName("A file is removed only if its fingerprint matches")
   void onlyTheVeryFileIsRemoved() throws Exception {
     Files.writeString(files.resolve("k"), "old");
     var seen = find("k");
@@ -319,7 +317,7 @@ class FileWriteHandlerTest {
   }
 
   @Test
-  @DisplayName("what is to be kept is kept, also where it cannot be moved")
+  @DisplayName("Removal quarantines a file even across file systems")
   void whatIsToBeKeptIsKept() throws Exception {
     Files.createDirectory(files.resolve("mounted"));
     for (var path : List.of("k", "mounted/k")) {
@@ -333,7 +331,7 @@ class FileWriteHandlerTest {
   }
 
   @Test
-  @DisplayName("nothing is written below another folder than was registered")
+  @DisplayName("Writes fail after the root is replaced")
   void nothingIsWrittenToAnotherDisk() throws Exception {
     var draft = sealed("k", new byte[3]);
     var away = files.resolveSibling("away");

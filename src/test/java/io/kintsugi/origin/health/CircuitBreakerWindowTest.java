@@ -6,7 +6,7 @@ import io.kintsugi.origin.health.CircuitBreakerWindow.Outcome;
 import io.kintsugi.origin.health.CircuitBreakerWindow.State;
 import org.junit.jupiter.api.Test;
 
-/// What a breaker lets through beyond failures in a row (B6).
+/// Tests the rate threshold and the trial calls of the circuit breaker (B6).
 class CircuitBreakerWindowTest {
   private CircuitBreakerWindow gate = CircuitBreakerWindow.CLOSED;
 

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// The health of one origin over time, simulated (B4).
+/// Tests probe scheduling and health transitions in simulated time (B4).
 class HealthMonitorTest {
   private final SimulatedTime time = new SimulatedTime(null);
   private final List<Long> probedMillis = new ArrayList<>();
@@ -34,7 +34,7 @@ class HealthMonitorTest {
   }
 
   @Test
-  @DisplayName("B4: each origin is probed every 30 s, give or take a fifth")
+  @DisplayName("B4: origins are probed every 30 s with 20% jitter")
   void everyThirtySeconds() {
     probe();
     time.pass(Duration.ofMinutes(60));
@@ -50,7 +50,7 @@ class HealthMonitorTest {
   }
 
   @Test
-  @DisplayName("B8: an origin that was let go of is not probed again")
+  @DisplayName("B8: a closed monitor stops probing")
   void closed() {
     probe();
     monitor.close();
@@ -61,7 +61,7 @@ class HealthMonitorTest {
   }
 
   @Test
-  @DisplayName("B4: what ordinary work meets counts at once, and is looked into at once")
+  @DisplayName("B4: a failed operation counts immediately and triggers a probe")
   void workCountsFirst() {
     probe();
     fault = "gone";
@@ -78,10 +78,10 @@ class HealthMonitorTest {
     assertThat(monitor.told()).isEqualTo(HealthState.Word.HEALTHY);
   }
 
-  /// A client asks ten times a second, and turns elsewhere while it is told that this one is ill.
+  /// Simulates a client that sends ten requests per second unless the origin is unhealthy.
   @Test
   @DisplayName(
-      "test_health_check: of an origin that flaps every 5 s for 5 minutes clients see little")
+      "test_health_check: an origin that flaps every 5 s causes few client errors")
   void flapping() {
     probe();
     int asked = 0;
@@ -102,7 +102,7 @@ class HealthMonitorTest {
     }
     assertThat(failed).isBetween(1, 5);
     assertThat(asked).isGreaterThan(60);
-    // The first of them is that it came to be known.
+    // Includes the initial transition from unknown.
     assertThat(monitor.transitions()).hasSizeBetween(2, 10);
     assertThat(monitor.told()).isEqualTo(HealthState.Word.UNHEALTHY);
     assertThat(monitor.ejectedUntil()).isNotNull();

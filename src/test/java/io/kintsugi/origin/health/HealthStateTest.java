@@ -11,7 +11,7 @@ import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// Health, latency and pace in numbers (B3, B4).
+/// Tests the health state machine, latency percentiles and rate limiting (B3, B4).
 class HealthStateTest {
   private static final HealthThresholds LOCAL = HealthThresholds.LOCAL;
   private static final HealthThresholds REMOTE = HealthThresholds.REMOTE;
@@ -45,7 +45,7 @@ class HealthStateTest {
   }
 
   @Test
-  @DisplayName("B4: the thresholds are settings, by kind of origin")
+  @DisplayName("B4: thresholds are configurable per origin kind")
   void thresholdsAreSettings() {
     var config =
         new JsonObject()
@@ -84,7 +84,7 @@ class HealthStateTest {
   }
 
   @Test
-  @DisplayName("an origin that flaps every 5 s for 5 minutes changes a handful of times")
+  @DisplayName("An origin that flaps every 5 s for 5 minutes changes status at most five times")
   void flapping() {
     for (var rules : List.of(LOCAL, REMOTE)) {
       var health = HealthState.UNKNOWN.probeSucceeded(rules, 0);
@@ -98,7 +98,7 @@ class HealthStateTest {
       }
       assertThat(changes).isBetween(1, 5);
       assertThat(health.isHeld(rules, 300_000)).isTrue();
-      // Calm brings it back.
+      // The origin recovers after the cooldown.
       for (long millis = 300_000; millis < 320_000; millis += 1_000) {
         health = health.probeSucceeded(rules, millis);
       }

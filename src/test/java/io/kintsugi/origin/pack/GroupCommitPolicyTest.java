@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
-/// When a flush of a pack waits for more who would share it.
+/// Tests when a pack flush waits for more writers.
 class GroupCommitPolicyTest {
   private static final GroupCommitPolicy AFTER_TWO =
       GroupCommitPolicy.NONE.asked().flushed().asked().answered().flushed().answered();

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
 
-/// Packs kept open for reading: bounded, shared, and closed by the last reader (F2).
+/// Tests sharing, eviction and closing of cached pack handles (F2).
 class PackHandleCacheTest {
   private final List<StorageDriver.Opened> closed = new ArrayList<>();
   private final PackHandleCache handles = new PackHandleCache(closed::add);

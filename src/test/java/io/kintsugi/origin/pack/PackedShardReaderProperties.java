@@ -11,7 +11,8 @@ import java.util.Random;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// The view of a packed shard is its file, for any shape, place and range (F6).
+/// Checks that a packed shard reads like its standalone file for any geometry, offset and range
+/// (F6).
 class PackedShardReaderProperties {
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10})

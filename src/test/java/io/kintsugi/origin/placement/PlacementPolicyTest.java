@@ -22,11 +22,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Where shards go (C1), whatever the strategy and with each.
+/// Tests the eligibility rules and strategies of shard placement (C1).
 class PlacementPolicyTest {
   private static final long TOTAL = 1000L << 30;
 
-  /// An origin that can be written, to be spoiled in one respect.
+  /// Builds an origin state that is writable by default.
   private record Disk(
       String id,
       String domain,

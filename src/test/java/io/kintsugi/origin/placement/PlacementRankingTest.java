@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// The seven strategies (C1, C2), each by what it goes by.
+/// Tests the ranking criterion of each placement strategy (C1, C2).
 class PlacementRankingTest {
   private static final long TOTAL = 1000L << 30;
   private static final int KEYS = 1_000_000;
@@ -85,7 +85,7 @@ class PlacementRankingTest {
   }
 
   @Test
-  @DisplayName("C1: SizeBased goes by thresholds, and overflows into the next tier")
+  @DisplayName("C1: SizeBased selects by threshold and overflows to the next tier")
   void sizesGoByTheirTier() {
     sized("small", null);
     sized("medium", 1_000L);
@@ -118,7 +118,7 @@ class PlacementRankingTest {
   }
 
   @Test
-  @DisplayName("C1: LeastLoaded counts what must be left free as used")
+  @DisplayName("C1: LeastLoaded counts reserved space as used")
   void theEmptiestComesFirst() {
     add("full", with("full", 0, null, 1), "healthy", TOTAL / 10);
     add("empty", with("empty", 0, null, 1), "healthy", TOTAL);
@@ -126,7 +126,7 @@ class PlacementRankingTest {
   }
 
   @Test
-  @DisplayName("C1: LatencyAware now and then tries another")
+  @DisplayName("C1: LatencyAware occasionally samples slower origins")
   void aTryIsMadeNowAndThen() {
     for (int i = 0; i < 3; i++) {
       var id = "disk-" + i;
@@ -192,7 +192,7 @@ class PlacementRankingTest {
   }
 
   @Test
-  @DisplayName("C1: weights share the keys out, and one that is ill leaves its keys to the next")
+  @DisplayName("C1: ConsistentHash respects weights and skips unhealthy origins")
   void weightsAndIllnessInRendezvous() {
     add("light", with("light", 0, null, 1), "healthy", TOTAL);
     add("heavy", with("heavy", 0, null, 3), "healthy", TOTAL);
@@ -212,7 +212,7 @@ class PlacementRankingTest {
   }
 
   @Test
-  @DisplayName("C3: without automatic failover the place of one that is ill stays empty")
+  @DisplayName("C3: without failover, the slot of an unhealthy origin stays empty")
   void withoutFailoverAPlaceStaysEmpty() {
     add("a").add("b");
     add("ill", with("ill", 0, null, 1), "unhealthy", TOTAL);

@@ -17,15 +17,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Credentials in files that change while a node runs (B9).
+/// Tests rotation of credential files on a running node (B9).
 @ExtendWith(VertxExtension.class)
 class CredentialReloaderIT {
   @TempDir Path directory;
 
   @Test
-  @DisplayName("B9: a password that was changed in its file is taken up without a start")
+  @DisplayName("B9: a changed password file takes effect without a restart")
   void aPasswordThatWasChangedIsTakenUp(Vertx vertx) throws Exception {
-    var old = Files.writeString(directory.resolve("old"), "not that one any more");
+    var old = Files.writeString(directory.resolve("old"), "outdated password");
     var none = directory.resolve("none");
     try (var server = SambaServer.start(Files.createDirectory(directory.resolve("server")))) {
       var house = new House(vertx, directory);

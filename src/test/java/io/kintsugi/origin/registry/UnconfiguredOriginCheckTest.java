@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// A configuration that does not name the origins on which everything lies: another one, or none.
+/// Tests startup with a configuration that omits the origins holding the data.
 @ExtendWith(VertxExtension.class)
 class UnconfiguredOriginCheckTest {
   @TempDir Path directory;

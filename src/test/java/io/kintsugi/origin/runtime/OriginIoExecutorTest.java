@@ -21,7 +21,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/// What an origin is given to do, and what not: simulated time, real threads.
+/// Tests admission control with simulated time and real threads.
 @Timeout(60)
 class OriginIoExecutorTest {
   private static final int THREADS = 4;
@@ -82,14 +82,14 @@ class OriginIoExecutorTest {
     });
   }
 
-  /// That so many more begin, and no more than these.
+  /// Asserts that exactly this many more tasks start.
   private void assertBegun(int more) throws Exception {
     assertThat(begun.tryAcquire(more, 20, TimeUnit.SECONDS)).isTrue();
     assertThat(begun.tryAcquire(50, TimeUnit.MILLISECONDS)).isFalse();
   }
 
   @Test
-  @DisplayName("B4: an origin that comes back is not run over by all who waited for it")
+  @DisplayName("B4: concurrency ramps up gradually after recovery")
   void whoComesBackIsGivenLittleAtFirst() throws Exception {
     onContext(() -> {
       threads.recovered();
@@ -112,7 +112,7 @@ class OriginIoExecutorTest {
   }
 
   @Test
-  @DisplayName("B4: an origin from which nothing comes back is looked at long before the deadline")
+  @DisplayName("B4: a stall is reported before tasks time out")
   void silence() throws Exception {
     var looks = new AtomicInteger();
     onContext(() -> {
@@ -136,9 +136,9 @@ class OriginIoExecutorTest {
   }
 
   @Test
-  @DisplayName("what an origin could not begin in time is refused at once, and blames nobody")
+  @DisplayName("Tasks that cannot start in time are rejected immediately")
   void whatCannotBeBegunInTimeIsRefused() throws Exception {
-    // Each takes eight seconds, until the mean says so.
+    // Bring the average task duration to eight seconds.
     for (int i = 0; i < 100; i++) {
       var one = ask(1).getFirst();
       begun.acquire();
@@ -151,7 +151,7 @@ class OriginIoExecutorTest {
     assertThat(refused).hasSize(100 - 4 * THREADS);
     assertThat(KintsugiException.from(refused.getFirst().cause()).code())
         .isEqualTo(FailureCode.UNAVAILABLE);
-    assertThat(refused.getFirst().cause()).hasMessageContaining("too much to do");
+    assertThat(refused.getFirst().cause()).hasMessageContaining("overloaded");
     ended.release(100);
     for (var one : asked.subList(0, 4 * THREADS)) {
       one.await(20, TimeUnit.SECONDS);

@@ -7,6 +7,7 @@ import java.util.IdentityHashMap;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
+/// Tests reuse and limits of the verification buffer pool.
 class VerifyBufferPoolTest {
   private final VerifyBufferPool windows = new VerifyBufferPool();
 

@@ -37,7 +37,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Origins that are watched (B8).
+/// Tests detection of external changes to shard files (B8).
 @ExtendWith(VertxExtension.class)
 class OriginWatchTest {
   private static final String ID = "disk-1";
@@ -75,7 +75,7 @@ class OriginWatchTest {
   }
 
   private FilesChanged news() throws InterruptedException {
-    return Objects.requireNonNull(told.poll(30, TimeUnit.SECONDS), "nothing was told");
+    return Objects.requireNonNull(told.poll(30, TimeUnit.SECONDS), "No event was published");
   }
 
   private Deque<Path> written(int count) throws Exception {
@@ -86,7 +86,7 @@ class OriginWatchTest {
     return files;
   }
 
-  /// Removes one shard after the other until that is told: a watch begins after its origin.
+  /// Deletes shards until one is reported, because the watch starts after the origin.
   private void awaitWatch() throws Exception {
     var removed = new ArrayList<String>();
     var heard = new HashSet<String>();
@@ -99,8 +99,8 @@ class OriginWatchTest {
         heard.addAll(news.vanished());
       }
     }
-    assertThat(heard).as("told after %d removals", removed.size()).isNotEmpty();
-    // From the first one on all are told, the last perhaps later than that was waited for.
+    assertThat(heard).as("events after %d deletions", removed.size()).isNotEmpty();
+    // Consume the events of the remaining deletions.
     while (!heard.contains(removed.getLast())) {
       heard.addAll(news().vanished());
     }
@@ -108,7 +108,7 @@ class OriginWatchTest {
   }
 
   @Test
-  @DisplayName("B8: what others remove and change is told, what this node does itself is not")
+  @DisplayName("B8: external changes are published and the node's own are not")
   void othersDoingsAreTold() throws Exception {
     start("true");
     awaitWatch();
@@ -119,7 +119,7 @@ class OriginWatchTest {
     Files.delete(gone);
     var bytes = Files.readAllBytes(changed);
     bytes[bytes.length - 1] ^= 1;
-    // What was just written is this node's own for a moment.
+    // Wait until the self-write filter no longer covers the file.
     pass(SelfWriteFilter.LINGER.plusMillis(200));
     Files.write(changed, bytes);
     var all = new ArrayList<FilesChanged>();
@@ -143,7 +143,7 @@ class OriginWatchTest {
   }
 
   @Test
-  @DisplayName("B8: where a place tells nothing it is looked at again and again")
+  @DisplayName("B8: a backend without notifications is polled")
   void aPlaceThatTellsNothingIsPolled() throws Exception {
     house
         .origin(ID, "settings", new JsonObject().put("watch", "1s"))
@@ -159,7 +159,7 @@ class OriginWatchTest {
   }
 
   @Test
-  @DisplayName("B8: a watch that ended is begun anew, and what was missed is said to be unsure")
+  @DisplayName("B8: an interrupted watch restarts and reports an overflow")
   void aWatchThatEndedIsBegunAnew() throws Exception {
     start("true");
     awaitWatch();
@@ -183,28 +183,28 @@ class OriginWatchTest {
     }
   }
 
-  /// Of an origin that is let go neither thread, descriptor nor timer stays (B8).
+  /// A stopped origin leaks no watch thread, descriptor or timer (B8).
   @Test
   @DisplayName("test_watch_cleanup_on_unregister")
   void nothingStays() throws Exception {
-    // What an earlier test watched may be let go of just now.
+    // An earlier test's watch may still be closing.
     await().until(() -> threads().isEmpty());
     int before = inotifies();
     var deployment = start("true");
     awaitWatch();
     assertThat(inotifies()).isEqualTo(before + 1);
     assertThat(threads()).isNotEmpty();
-    // Something is on its way when it is let go.
+    // Stop the origin with an event in flight.
     Files.delete(written());
     house.stop(deployment);
     await().untilAsserted(() -> assertThat(threads()).isEmpty());
     await().untilAsserted(() -> assertThat(inotifies()).isEqualTo(before));
-    // What was told before the end has been heard once the house has done this.
+    // Let events that were published before the stop arrive.
     house.on(() -> io.vertx.core.Future.succeededFuture(true));
     told.clear();
     Files.write(house.root(ID).resolve(StoragePaths.OBJECTS).resolve("x"), new byte[1]);
     pass(WatchEventDebouncer.LONGEST.plus(WatchEventDebouncer.QUIET));
-    assertThat(told).as("told after the end").isEmpty();
+    assertThat(told).as("events after the stop").isEmpty();
   }
 
   private static List<String> threads() {
@@ -224,7 +224,7 @@ class OriginWatchTest {
     return count;
   }
 
-  /// Others may close theirs while they are listed.
+  /// Descriptors can be closed during the listing.
   private static boolean isInotify(Path link) {
     try {
       return Files.readSymbolicLink(link).toString().contains("inotify");
@@ -234,7 +234,7 @@ class OriginWatchTest {
   }
 
   @Test
-  @DisplayName("B8: changes are told 200 ms after the last of them, each name once")
+  @DisplayName("B8: changes are debounced for 200 ms and deduplicated")
   void changesAreToldOnceTheyHaveCome() throws Exception {
     var name = path(1);
     var other = path(2);

@@ -40,7 +40,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// C4: blocks over REST, with a neighbour that keeps bytes.
+/// Tests the block endpoints against an in-memory object store (C4).
 class BlockResourceTest extends RestHouse {
   private static final String RAW = "application/octet-stream";
   private static final String BLOCKS = "/api/v1/blocks";
@@ -71,7 +71,7 @@ class BlockResourceTest extends RestHouse {
   }
 
   @Test
-  @DisplayName("test_pool_basic: what was put is there, and is what it was")
+  @DisplayName("test_pool_basic: a stored block can be read back")
   void whatWasPutIsThere() {
     var response = put("test data");
     assertThat(response.status()).isEqualTo(201);
@@ -107,7 +107,7 @@ class BlockResourceTest extends RestHouse {
   @ParameterizedTest
   @ValueSource(
       strings = {"application/x-www-form-urlencoded", "multipart/form-data; boundary=x", "text/x"})
-  @DisplayName("C4: a block is taken as it comes, whatever a client calls it (curl: a form)")
+  @DisplayName("C4: the content type of an upload is ignored")
   void aBlockIsNoForm(String type) {
     var content = "a%zz&=" + "b".repeat(10_000);
     var response = client.call("POST", BLOCKS, content, "Content-Type", type);
@@ -149,7 +149,7 @@ class BlockResourceTest extends RestHouse {
   }
 
   @Test
-  @DisplayName("B7: a block that only a cache gives says so, and is stored anew when it is put")
+  @DisplayName("B7: a block that is only cached is flagged on GET and rewritten on PUT")
   void aCopyInACacheIsNoneThatIsStored() {
     put("cached");
     keeper.copied = AT;
@@ -229,7 +229,7 @@ class BlockResourceTest extends RestHouse {
     assertThat(client.get(path).status()).isEqualTo(404);
   }
 
-  /// Keeps whole objects, with one segment each on two origins.
+  /// Reports each object as one segment with durable shards on two origins.
   private static final class Keeper extends VerticleBase {
     final NavigableMap<String, Buffer> kept = new ConcurrentSkipListMap<>();
     volatile boolean hasBucket;

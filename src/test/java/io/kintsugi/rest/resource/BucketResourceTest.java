@@ -16,7 +16,7 @@ import java.util.Map;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// Buckets over REST.
+/// Tests the bucket and durability endpoints.
 class BucketResourceTest extends RestHouse {
   @Test
   void aBucketThatIsNotThereIsCreatedWithWhatWasAsked() {
@@ -71,7 +71,7 @@ class BucketResourceTest extends RestHouse {
   }
 
   @Test
-  @DisplayName("G5: a bucket on origins that do not answer is told as unknown")
+  @DisplayName("G5: the durability report warns about unreachable origins")
   void theStandingWarnsOfWhatIsUnknown() {
     var standing =
         new BucketStanding(
@@ -84,7 +84,7 @@ class BucketResourceTest extends RestHouse {
     assertThat(response.data().getJsonArray("buckets").getJsonObject(0).getMap())
         .containsEntry("unreachable_origins", List.of("disk-7"))
         .containsEntry(
-            "warning", "no answer from disk-7; whether the shards there are sound is unknown");
+            "warning", "Cannot reach disk-7; the integrity of the shards there is unknown");
   }
 
   @Test

@@ -13,7 +13,7 @@ import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// Figures over REST (A11).
+/// Tests the metrics endpoints (A11).
 class MetricsResourceTest extends RestHouse {
   @Test
   @DisplayName("A11: metrics/system as JSON and CSV")
@@ -49,7 +49,7 @@ class MetricsResourceTest extends RestHouse {
   }
 
   @Test
-  @DisplayName("D3: Prometheus learns which part of the node complains")
+  @DisplayName("D3: component health is exported to Prometheus")
   void whatComplainsHasAFigure() {
     neighbours.answer(
         JournalContract.STATUS,

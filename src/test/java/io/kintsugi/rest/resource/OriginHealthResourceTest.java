@@ -11,10 +11,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// The health of one origin over REST (B4).
+/// Tests the origin health endpoints (B4).
 class OriginHealthResourceTest extends RestHouse {
   @Test
-  @DisplayName("B4: all figures of an origin's health")
+  @DisplayName("B4: origin health details are reported")
   void figures() {
     var health = client.get("/api/v1/origins/disk-1/health").data();
     assertThat(health.getString("health")).isEqualTo("degraded");
@@ -28,7 +28,7 @@ class OriginHealthResourceTest extends RestHouse {
   }
 
   @Test
-  @DisplayName("B4: an origin is forced healthy or unhealthy until a time, or for a while")
+  @DisplayName("B4: health can be overridden until a time or for a duration")
   void forced() {
     force("{\"state\": \"unhealthy\", \"until\": \"2034-01-15T10:30:00Z\"}");
     assertThat(neighbours.asked(OriginHealthContract.FORCE_HEALTH))

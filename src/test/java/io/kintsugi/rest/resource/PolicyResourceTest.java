@@ -11,10 +11,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/// Policies over REST (A8).
+/// Tests the policy and outage endpoints (A8).
 class PolicyResourceTest extends RestHouse {
   @Test
-  @DisplayName("A8: PUT of the seed's scan policy, answered whole with its version")
+  @DisplayName("A8: PUT returns the full scan policy and its version")
   void scanPolicy() {
     var response =
         client.call(
@@ -40,7 +40,7 @@ class PolicyResourceTest extends RestHouse {
   }
 
   @Test
-  @DisplayName("A8: PUT of the seed's heal policy")
+  @DisplayName("A8: PUT updates the heal policy")
   void healPolicy() {
     var response =
         client.call(
@@ -61,7 +61,7 @@ class PolicyResourceTest extends RestHouse {
 
   @ParameterizedTest
   @CsvSource({"2h, 7200000", "never, 0", "90s, 90000"})
-  @DisplayName("A8: how long an origin may be away is a duration, or never")
+  @DisplayName("A8: rebuild_after is a duration or never")
   void rebuildAfter(String text, long millis) {
     client.call("PUT", "/admin/policy/heal", "{\"rebuild_after\": \"" + text + "\"}");
     assertThat(neighbours.asked(PolicyContract.CHANGE_HEAL_POLICY).rebuildAfterMillis())
@@ -74,7 +74,7 @@ class PolicyResourceTest extends RestHouse {
   }
 
   @Test
-  @DisplayName("who is away, and what holds the rebuild up, can be asked and declared")
+  @DisplayName("outages are listed and origins can be marked lost")
   void absences() {
     var away = client.get("/api/v1/absences").data();
     assertThat(away.getString("held_up_by")).isEqualTo("NO_SPARE_DOMAIN");

@@ -28,10 +28,10 @@ import java.util.Map;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// Start, stop, health and logging over REST (A1, A2, D5).
+/// Tests the start, stop, health and logging endpoints (A1, A2, D5).
 class SystemResourceTest extends RestHouse {
   @Test
-  @DisplayName("A1: system/start takes the seed's body and answers as the seed shows")
+  @DisplayName("A1: system/start matches the specified format")
   void systemStart() {
     var response =
         client.call(
@@ -81,7 +81,7 @@ class SystemResourceTest extends RestHouse {
   }
 
   @Test
-  @DisplayName("A2: status/health has every field of the seed")
+  @DisplayName("A2: status/health has every specified field")
   void statusHealth() {
     var data = client.get("/status/health").data();
     assertThat(data.getString("status")).isEqualTo("Running");
@@ -116,16 +116,16 @@ class SystemResourceTest extends RestHouse {
     long begun = System.nanoTime();
     var data = client.get("/status/health").data();
     assertThat(System.nanoTime() - begun)
-        .as("less than a call may take")
+        .as("below the default bus timeout")
         .isLessThan(Duration.ofMillis(RpcMethod.DEFAULT_TIMEOUT_MILLIS).toNanos());
     var scanner = data.getJsonObject("subsystems").getJsonObject("scanner");
     assertThat(scanner.getString("status")).isEqualTo("Failed");
-    assertThat(scanner.getString("error_message")).isEqualTo("does not answer");
+    assertThat(scanner.getString("error_message")).isEqualTo("not responding");
     assertThat(data.getString("status")).isEqualTo("Degraded");
   }
 
   @Test
-  @DisplayName("D5: api/v1/health is bare, and 503 only when unhealthy")
+  @DisplayName("D5: api/v1/health has no envelope and returns 503 only when unhealthy")
   void componentHealth() {
     var healthy = client.get("/api/v1/health");
     assertThat(healthy.status()).isEqualTo(200);
@@ -149,7 +149,7 @@ class SystemResourceTest extends RestHouse {
   }
 
   @Test
-  @DisplayName("D5: a node that does not use its catalog is neither healthy nor ready")
+  @DisplayName("D5: a node with a fenced catalog is neither healthy nor ready")
   void aCatalogThatIsNotInUse() {
     assertThat(client.get("/readyz").status()).isEqualTo(200);
     neighbours.answer(
@@ -164,7 +164,7 @@ class SystemResourceTest extends RestHouse {
   }
 
   @Test
-  @DisplayName("A2: lost objects and a full disk are told of, though every part does its work")
+  @DisplayName("A2: unrecoverable segments and low disk space degrade health")
   void whatFiguresTellAlone() {
     neighbours.answer(
         MetricsContract.QUERY_METRICS,
@@ -180,11 +180,11 @@ class SystemResourceTest extends RestHouse {
     assertThat(heal.getString("status")).isEqualTo("Idle");
     assertThat(heal.getString("error_message")).startsWith("3 segments have lost more shards");
     assertThat(data.getJsonObject("subsystems").getJsonObject("catalog").getString("error_message"))
-        .startsWith("its disk has only 300 MB left");
+        .startsWith("The catalog disk has only 300 MB left");
   }
 
   @Test
-  @DisplayName("D5: nobody who was stopped is healthy, and the whole says what was wished")
+  @DisplayName("D5: a stopped system is reported as stopped and degraded")
   void whatWasStopped() {
     neighbours.answer(
         HealContract.STATUS, new SubsystemStatus("heal", "Stopped", Instant.EPOCH, null));
@@ -193,7 +193,7 @@ class SystemResourceTest extends RestHouse {
     var health = client.get("/api/v1/health").json();
     assertThat(health.getString("status")).isEqualTo("degraded");
     assertThat(health.getJsonObject("components").getJsonObject("heal").getString("message"))
-        .isEqualTo("it was stopped");
+        .isEqualTo("stopped by an operator");
   }
 
   @Test

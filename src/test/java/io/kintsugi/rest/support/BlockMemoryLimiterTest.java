@@ -15,21 +15,20 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// C4: how much memory blocks on their way may take together.
+/// Tests the memory limit for concurrent block requests (C4).
 class BlockMemoryLimiterTest extends RestHouse {
   private static final int BLOCK_BYTES = 200_000;
 
   @BeforeAll
   @Override
   public void deploy() {
-    // Room for one such block.
+    // The budget fits one block.
     var config = ANY_PORT.copy().put("blockBudgetBytes", 1L << 20);
     vertx.deployVerticle(new RestVerticle(), new DeploymentOptions().setConfig(config)).await();
     port = announcedPort();
     client = new Client(port);
   }
 
-  /// Says how much will come, and sends a little of it.
   private Socket begin() throws IOException {
     var socket = new Socket(InetAddress.ofLiteral("127.0.0.1"), port);
     var head =
@@ -49,7 +48,7 @@ class BlockMemoryLimiterTest extends RestHouse {
         "application/octet-stream");
   }
 
-  /// The first may not have been read yet; then the next one has its room.
+  /// Retries, because the stalled upload may not have reserved its memory yet.
   private static Client.Answer postUntilRefused(Client from) {
     var response = post(from);
     while (response.json().getJsonObject("details").getString("hint") == null) {
@@ -59,7 +58,7 @@ class BlockMemoryLimiterTest extends RestHouse {
   }
 
   @Test
-  @DisplayName("who finds no room is sent away with a hint, and whoever goes makes room")
+  @DisplayName("requests over the budget are rejected until memory is released")
   void whoFindsNoRoomIsSentAway() throws Exception {
     try (var first = begin()) {
       assertThat(first.isConnected()).isTrue();
@@ -69,16 +68,16 @@ class BlockMemoryLimiterTest extends RestHouse {
       assertThat(refused.json().getJsonObject("details").getString("hint")).contains("S3");
       assertThat(refused.header("retry-after")).isEqualTo("1");
       assertThat(client.get("/api/v1/blocks/count").json().getJsonObject("details"))
-          .as("what needs no room")
+          .as("a request that reserves no memory")
           .isNotEqualTo(refused.json().getJsonObject("details"));
     }
-    // Nobody answers for objects here, but it has come so far.
+    // The request passes the limiter, then fails because no object store is deployed.
     var next = post(client);
     assertThat(next.json().getJsonObject("details").getString("hint")).isNull();
   }
 
   @Test
-  @DisplayName("by HTTP/2 he keeps his connection, and hears nothing that is malformed there")
+  @DisplayName("a rejection keeps an HTTP/2 connection open")
   void byHttp2TheConnectionStays() throws Exception {
     try (var first = begin();
         var second = Client.http2(port)) {

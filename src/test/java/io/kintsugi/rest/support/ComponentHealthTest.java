@@ -10,7 +10,7 @@ import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
-/// How origins make up one part of the node's health (A2, B4).
+/// Tests how origin states are summarized as component health (A2, B4).
 class ComponentHealthTest {
   private static final Instant NOW = Instant.EPOCH;
 
@@ -24,7 +24,7 @@ class ComponentHealthTest {
   }
 
   @Test
-  @DisplayName("B4: an origin for plain files that is ill degrades the whole, and is named")
+  @DisplayName("B4: an unhealthy file origin degrades the component")
   void filesDegrade() {
     var well = shards("healthy");
     assertThat(well.with(null)).isEqualTo(well);
@@ -33,7 +33,7 @@ class ComponentHealthTest {
     var ill = well.with(new Origins(List.of(origin("nas", "unhealthy"), origin("box", "healthy"))));
     assertThat(ill.condition()).isEqualTo(ComponentHealth.Condition.DEGRADED);
     assertThat(ill.status()).isEqualTo("Degraded");
-    assertThat(ill.errorMessage()).contains("1 of 2 for files", "nas is unhealthy");
+    assertThat(ill.errorMessage()).contains("1 of 2 file origins", "nas is unhealthy");
   }
 
   @Test

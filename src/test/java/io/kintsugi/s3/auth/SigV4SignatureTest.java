@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/// Signatures against the examples that AWS publishes for S3 and for Signature Version 4 (F6).
+/// Tests signature verification against the examples that AWS publishes (F6).
 class SigV4SignatureTest {
   private static final String ACCESS = "AKIAIOSFODNN7EXAMPLE";
   private static final S3Credentials CREDENTIALS =

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// The framing `aws-chunked`, against the examples that AWS publishes (F6).
+/// Tests `aws-chunked` decoding against the examples that AWS publishes (F6).
 class AwsChunkedDecoderTest {
   private static final byte[] KEY =
       S3Credentials.derive("wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", "20130524", "us-east-1");
@@ -80,7 +80,6 @@ class AwsChunkedDecoderTest {
   private static final String TRAILER_SIGNATURE =
       "d81f82fc3505edab99d459891051a732e8730629a2e4a59689829ca17fe2e435";
 
-  /// Feeds the body in pieces and gives what came out.
   private static byte[] decode(AwsChunkedDecoder body, byte[] framed, int... cuts) {
     var out = new ByteArrayOutputStream();
     int from = 0;

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/// What a client declares of a body is held against its bytes (F6).
+/// Tests the verification of declared lengths and checksums (F6).
 class RequestBodyVerifierTest {
   private static final byte[] BODY = "123456789".getBytes(StandardCharsets.US_ASCII);
   private static final PayloadSigningMode UNSIGNED = new PayloadSigningMode.Unsigned();

@@ -11,7 +11,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Ranges and conditions on what is read (F6).
+/// Tests conditional headers and ranges (F6).
 class ConditionsTest {
   private static final ObjectInfo INFO =
       new ObjectInfo(10, "e1", null, Map.of(), Map.of(), Instant.parse("2026-01-02T03:04:05.678Z"));

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/// What each request asks for (F6).
+/// Tests the mapping of requests to S3 operations (F6).
 class S3OperationParserTest {
   private static final String ID = "0123456789abcdef0123456789abcdef";
 

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 
-/// The S3 edge over bare sockets: what odd, slow, broken and hostile clients send (F2, F6).
+/// Tests the S3 gateway over raw sockets with unusual, broken and hostile clients (F2, F6).
 class S3WireTest {
   private static final String UNSIGNED = "UNSIGNED-PAYLOAD";
   private static final String TRAILER = "STREAMING-UNSIGNED-PAYLOAD-TRAILER";
@@ -171,7 +171,7 @@ class S3WireTest {
     }
   }
 
-  /// Some clients lose an answer that comes together with the invitation, and wait for it in vain.
+  /// Some clients drop an error that immediately follows 100 Continue, and then hang.
   @Test
   void whoseObjectIsRefusedIsNeverToldToSend() throws IOException {
     for (var target : new String[] {"/b-1/fault/STORAGE_ERROR", "/no-such-bucket/k"}) {
@@ -194,7 +194,7 @@ class S3WireTest {
       client.send(new byte[length]);
       assertThat(client.receive().body()).contains("<Code>NoSuchBucket</Code>");
       client.send(client.head("GET", "/b-1?location", Digests.SHA256_OF_NOTHING, Map.of()));
-      assertThat(client.receive().status()).as("the connection goes on").isEqualTo(200);
+      assertThat(client.receive().status()).as("the connection is reusable").isEqualTo(200);
     }
   }
 
@@ -210,7 +210,7 @@ class S3WireTest {
   }
 
   @Test
-  @DisplayName("F6: the storage is told of a client that leaves before its answer")
+  @DisplayName("F6: a PUT is abandoned when its client disconnects")
   void whoLeavesBeforeTheAnswerIsNotWaitedFor() throws Exception {
     try (var client = connect()) {
       client.send(
@@ -218,18 +218,18 @@ class S3WireTest {
       client.send(new byte[1000]);
       node.storage.awaitBroken("taken fault/endless");
     }
-    node.storage.awaitBroken("answer fault/endless");
+    node.storage.awaitBroken("abandoned fault/endless");
   }
 
   @Test
-  @DisplayName("F6: the storage is told of a client that leaves before its copy is made")
+  @DisplayName("F6: a copy is abandoned when its client disconnects")
   void whoLeavesBeforeTheCopyIsNotWaitedFor() throws Exception {
     try (var client = connect()) {
       var headers = Map.of("Content-Length", "0", "x-amz-copy-source", "/b-1/any");
       client.send(client.head("PUT", "/b-1/fault/slow-ever", UNSIGNED, headers));
       node.storage.awaitBroken("taken fault/slow-ever");
     }
-    node.storage.awaitBroken("answer fault/slow-ever");
+    node.storage.awaitBroken("abandoned fault/slow-ever");
   }
 
   @Test
@@ -292,7 +292,7 @@ class S3WireTest {
   }
 
   @Test
-  @DisplayName("F6: a delete under a condition that is not judged here deletes nothing")
+  @DisplayName("F6: a delete with an unsupported condition deletes nothing")
   void aDeleteUnderAnUnknownConditionIsRefused() throws IOException {
     s3.putObject(b -> b.bucket("b-1").key("kept"), RequestBody.fromString("x"));
     for (var header :

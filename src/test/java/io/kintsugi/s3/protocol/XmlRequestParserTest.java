@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// The documents that clients send, and what is written so that they can read it (F6).
+/// Tests XML parsing and escaping (F6).
 class XmlRequestParserTest {
   private static byte[] utf8(String text) {
     return text.getBytes(StandardCharsets.UTF_8);

@@ -37,7 +37,7 @@ class CommitWatermarkCacheTest {
             _ ->
                 silent
                     ? Future.failedFuture(
-                        KintsugiException.of(FailureCode.INTERNAL_ERROR, "as ordered"))
+                        KintsugiException.of(FailureCode.INTERNAL_ERROR, "injected failure"))
                     : Future.succeededFuture(
                         new Horizon(BEGIN.plusSeconds(asked.getAndIncrement()))));
     time.bus().registered().await();
@@ -60,7 +60,7 @@ class CommitWatermarkCacheTest {
   @Test
   void aQuestionThatFailedIsAskedAgain() {
     silent = true;
-    assertThatThrownBy(() -> horizon.get().await()).hasMessageContaining("as ordered");
+    assertThatThrownBy(() -> horizon.get().await()).hasMessageContaining("injected failure");
     silent = false;
     assertThat(horizon.get().await()).isEqualTo(BEGIN);
   }

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/// What a look says of a shard, and what is told of a segment (A3, T1 to T4).
+/// Tests shard classification, issue descriptions and bandwidth allocation (A3, T1 to T4).
 class DamageClassifierTest {
   private static final StoredSegment STORED =
       ScanFixture.segment("photos", new ErasureLayout(4, 2), 500_000, 1);
@@ -65,7 +65,6 @@ class DamageClassifierTest {
         .evidence();
   }
 
-  /// Every combination of what an origin is, whether its look can be trusted, and what was found.
   @ParameterizedTest
   @CsvSource({
     "ours,    true,  none,        MISSING",
@@ -233,7 +232,7 @@ class DamageClassifierTest {
     assertThat(lost.type()).isEqualTo(IssueType.UNRECOVERABLE);
     assertThat(lost.severity()).isEqualTo(Severity.CRITICAL);
     assertThat(lost.description())
-        .isEqualTo("Only 3 of the 4 shards it takes are left: missing 3 shards (2 data, 1 parity)");
+        .isEqualTo("Only 3 of the 4 required shards are left: missing 3 shards (2 data, 1 parity)");
     var away = new ArrayList<>(judged(List.of(0), ShardStatus.MISSING).shards());
     for (int index : List.of(1, 2)) {
       var shard = away.get(index);

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// The way of one scan, with the cursor that survives a restart (A3, A7).
+/// Tests scan state transitions and checkpoints (A3, A7).
 class ScanStateMachineTest {
   private static final List<String> LEAVES = List.of("000", "001", "00a", "010", "fff");
   private static final ScanCounters ONE = new ScanCounters(1, 10, 5, 0, 0, List.of());
@@ -123,7 +123,6 @@ class ScanStateMachineTest {
     assertThat(((Walking) paused.of()).again()).containsExactly(0, 1);
   }
 
-  /// However often the process dies, every leaf is counted exactly once.
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8})
   void afterAnyNumberOfRestartsEveryLeafWasCountedOnce(long seed) {

@@ -29,8 +29,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.LoggerFactory;
 
-/// The embedded server through everything that can happen to a node: kill -9 of either process or
-/// both, half-made directories, a second node, other owners (A7: the queue survives all of it).
+/// Tests the embedded server with kill -9 of the node or server, partial directories, a second node
+/// and different owners. The heal queue must survive all of them (A7).
 class EmbeddedPgServerIT {
   @TempDir Path temp;
 
@@ -39,7 +39,7 @@ class EmbeddedPgServerIT {
 
   @BeforeEach
   void prepare() {
-    // A space in the path goes through pg_ctl's shell.
+    // The space exercises shell quoting in pg_ctl.
     setup = EmbeddedPgConfig.of(temp.resolve("my data")).withBinaries(TestPostgres.BINARIES);
   }
 
@@ -273,7 +273,8 @@ class EmbeddedPgServerIT {
 
   @Test
   void theOwnerOfTheDatabaseDecidesWhoRunsTheServer() throws Exception {
-    // Without namespaces root makes the database for another account; an ordinary user for itself.
+    // Without namespaces, root creates the database under another account; other users own it
+    // themselves.
     var first = start(setup.withoutNamespaces());
     write(first, "kept");
     var owner = owner();
@@ -317,7 +318,7 @@ class EmbeddedPgServerIT {
     assertFails(Code.PASSWORD_MISSING).hasMessageContaining("password");
   }
 
-  /// Making a database takes longer than all the rest, so most tests begin with a copy of one.
+  /// Starts from a copy of the template, because `initdb` is slow.
   private EmbeddedPgServer start() {
     if (!Files.exists(setup.dataDir())) {
       try {
@@ -361,7 +362,7 @@ class EmbeddedPgServerIT {
     return Long.parseLong(Files.readAllLines(directory().resolve(PostmasterState.FILE)).getFirst());
   }
 
-  /// Kill -9 without waiting: the process may still be a zombie when the next start looks.
+  /// Does not wait, so the next start may encounter a zombie.
   private static void kill(long pid) {
     ProcessHandle.of(pid).orElseThrow().destroyForcibly();
   }

@@ -7,6 +7,7 @@ import io.kintsugi.sql.DatabaseSetupException;
 import io.kintsugi.sql.embedded.PgOsAccount.Circumstances;
 import org.junit.jupiter.api.Test;
 
+/// Tests the choice of the account that runs PostgreSQL.
 class PgOsAccountTest {
   private static final String SEARCH = "dac_read_search";
 

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/// Tests identification of the process in `postmaster.pid`.
 class PostmasterStateTest {
   private static final Path HERE = Path.of("/srv/postgres/data");
   private static final Path ELSEWHERE = Path.of("/srv/other/data");
@@ -57,7 +58,7 @@ class PostmasterStateTest {
 
   @Test
   void aZombieIsDisownedThoughItsIdStillExists() throws IOException {
-    // The shell becomes a sleep that never asks for its child's end.
+    // The parent execs sleep, which never reaps its child.
     var parent = new ProcessBuilder("sh", "-c", "sleep 60 & echo $!; exec sleep 60").start();
     try (var words =
         new BufferedReader(

@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 
-/// Where a thread of an origin waits for what an event loop brings.
+/// Lets a driver thread wait for a Vert.x future. Must not be used on an event loop.
 public final class BlockingFutures {
   private BlockingFutures() {}
 

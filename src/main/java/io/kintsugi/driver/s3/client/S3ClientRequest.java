@@ -10,13 +10,13 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// One question to a server.
+/// An immutable, unsigned S3 request.
 ///
-/// @param key of the object, not encoded; empty for the bucket
-/// @param query not encoded
-/// @param headers names in lower case
-/// @param body what is sent at once; null if nothing is, or if it is sent piece by piece
-/// @param payload what the signature says of the body
+/// @param key the unencoded object key; empty for bucket operations
+/// @param query unencoded parameters
+/// @param headers with lower-case names
+/// @param body null if there is no body or it is streamed
+/// @param payloadHash the value of `x-amz-content-sha256`
 public record S3ClientRequest(
     HttpMethod method,
     String key,
@@ -49,18 +49,18 @@ public record S3ClientRequest(
     return new S3ClientRequest(method, key, query, all, body, payload);
   }
 
-  /// With a body that is part of the signature.
+  /// Attaches a body that is covered by the signature.
   public S3ClientRequest body(byte[] bytes) {
     return new S3ClientRequest(method, key, query, headers, Buffer.buffer(bytes), sha256Hex(bytes));
   }
 
-  /// With a body of this length that follows piece by piece.
+  /// Declares an unsigned body that will be streamed.
   public S3ClientRequest streamed(long lengthBytes) {
     return new S3ClientRequest(method, key, query, headers, null, UNSIGNED)
         .header("content-length", Long.toString(lengthBytes));
   }
 
-  /// Whether it can be sent once more without doing anything twice.
+  /// Returns whether the request can safely be sent again.
   boolean isHarmless() {
     return method.equals(HttpMethod.GET)
         || method.equals(HttpMethod.HEAD)
@@ -75,7 +75,7 @@ public record S3ClientRequest(
     try {
       return MessageDigest.getInstance(algorithm);
     } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("every JDK has " + algorithm, e);
+      throw new IllegalStateException(algorithm + " is not available in this JDK", e);
     }
   }
 

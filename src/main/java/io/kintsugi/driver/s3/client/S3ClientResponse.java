@@ -8,10 +8,9 @@ import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
 import org.jspecify.annotations.Nullable;
 
-/// What a server answered, whole.
+/// A fully buffered S3 response.
 public record S3ClientResponse(int status, MultiMap headers, Buffer body) {
-  /// Whether it did what it was asked. Some long work is answered with success before it failed,
-  /// which only the document tells.
+  /// Also inspects the body, because long operations can fail after sending status 200.
   public boolean isDone() {
     return status / 100 == 2 && !(isXml() && S3ResponseParser.isError(body));
   }
@@ -30,7 +29,7 @@ public record S3ClientResponse(int status, MultiMap headers, Buffer body) {
     return value == null ? "" : value;
   }
 
-  /// As the server writes it, with its quotes.
+  /// Returns the ETag as sent, including quotes.
   public String etag() {
     return header("etag");
   }
@@ -48,7 +47,7 @@ public record S3ClientResponse(int status, MultiMap headers, Buffer body) {
     return date == null ? Instant.EPOCH : date;
   }
 
-  /// Null if it is not there, or is none.
+  /// Returns null if the header is absent or malformed.
   @Nullable Instant date(String name) {
     try {
       return ZonedDateTime.parse(header(name), DateTimeFormatter.RFC_1123_DATE_TIME).toInstant();

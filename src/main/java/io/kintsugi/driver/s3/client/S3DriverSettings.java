@@ -8,21 +8,21 @@ import java.util.Locale;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// How a bucket, or what lies below a prefix of it, is reached. Begins with [#of] and is refined.
+/// Settings for an S3 origin. Start with [#of] and adjust with the `with` methods.
 ///
-/// @param endpoint scheme, host and port of the server, without a path
-/// @param region that requests are signed for, until the server names another
+/// @param endpoint scheme, host and port, without a path
+/// @param region the signing region, until the server reports another
 /// @param prefix ends in `/`, or is empty for the whole bucket
-/// @param pathStyle the bucket stands in the path, not in the name of the host
-/// @param certificates PEM file of the authorities to trust instead of the usual ones
-/// @param payloads how long bodies are vouched for over plain HTTP
-/// @param checksums whether bodies carry a SHA-256 that the server keeps
-/// @param multipartBytes from which size on an object is written in parts
-/// @param partBytes of a part that is kept in memory until it is sent
-/// @param quotaBytes how much may lie below the prefix; 0 for as much as the server takes
-/// @param readOnly nothing is ever written
-/// @param timeout for each step of an operation to come about
-/// @param connections to the server at a time
+/// @param pathStyle true to put the bucket in the path instead of the host name
+/// @param certificates a PEM file of certificate authorities that replaces the default trust store
+/// @param payloads whether large bodies are signed over plain HTTP
+/// @param checksums whether uploads carry a SHA-256 for the server to store
+/// @param multipartBytes streamed objects above this size use multipart uploads
+/// @param partBytes the size of a part that is buffered in memory
+/// @param quotaBytes the capacity of the prefix; 0 for unlimited
+/// @param readOnly true to reject all writes
+/// @param timeout applies to each step of an operation
+/// @param connections the maximum number of concurrent connections
 public record S3DriverSettings(
     URI endpoint,
     String region,
@@ -41,18 +41,18 @@ public record S3DriverSettings(
     boolean readOnly,
     Duration timeout,
     int connections) {
-  /// The least that S3 lets a part have, but for the last one.
+  /// The S3 minimum for every part except the last.
   public static final int PART_BYTES_MIN = 5 << 20;
 
-  /// How a body that is not kept in memory is vouched for where no TLS does it.
+  /// Whether large bodies are covered by the signature when TLS does not protect them.
   public enum Payloads {
-    /// Bodies beyond a mebibyte are not part of the signature.
+    /// Bodies above 1 MiB are streamed unsigned.
     UNSIGNED,
-    /// Every body is; long objects are therefore written in parts that are kept in memory.
+    /// All bodies are signed, so large objects are uploaded as buffered parts.
     SIGNED
   }
 
-  /// Servers that are not Amazon's refuse checksums that they do not know.
+  /// When to send checksum headers, which some S3-compatible servers reject.
   public enum Checksums {
     WHEN_REQUIRED,
     ALWAYS
@@ -64,11 +64,11 @@ public record S3DriverSettings(
     require(endpoint.getHost() != null, "endpoint has no host");
     var path = endpoint.getRawPath();
     require(path == null || path.isEmpty() || path.equals("/"), "endpoint must have no path");
-    require(endpoint.getRawUserInfo() == null, "endpoint must not hold credentials");
+    require(endpoint.getRawUserInfo() == null, "endpoint must not contain credentials");
     require(!region.isBlank(), "region is missing");
-    require(bucket.matches("[A-Za-z0-9._-]{1,255}"), "bucket is not a name of a bucket");
+    require(bucket.matches("[A-Za-z0-9._-]{1,255}"), "bucket is not a valid bucket name");
     require(prefix.isEmpty() || prefix.endsWith("/"), "prefix must end in /");
-    require(!("/" + prefix).contains("//"), "prefix must not begin with / nor hold //");
+    require(!("/" + prefix).contains("//"), "prefix must not begin with / or contain //");
     require(partBytes >= PART_BYTES_MIN, "partBytes must be at least " + PART_BYTES_MIN);
     require(multipartBytes >= partBytes, "multipartBytes must be at least partBytes");
     require(quotaBytes >= 0, "quotaBytes must not be negative");
@@ -76,7 +76,7 @@ public record S3DriverSettings(
     require(connections >= 8, "connections must be at least 8");
   }
 
-  /// Path style, as all servers but some of Amazon's want it; no quota; 30 s for each step.
+  /// Returns the defaults: path style, no quota and a 30-second timeout.
   public static S3DriverSettings of(
       URI endpoint, String bucket, String prefix, Secret accessKey, Secret secretKey) {
     return new S3DriverSettings(
@@ -99,7 +99,6 @@ public record S3DriverSettings(
         64);
   }
 
-  /// The same settings while some of them change.
   private static final class Draft {
     private URI endpoint;
     private String region;
@@ -222,12 +221,11 @@ public record S3DriverSettings(
     return endpoint.getScheme().equalsIgnoreCase("https");
   }
 
-  /// Bodies must be in memory before the first byte of them is sent.
+  /// Returns whether a body must be hashed, and therefore buffered, before it is sent.
   public boolean keepsBodies() {
     return checksums == Checksums.ALWAYS || (payloads == Payloads.SIGNED && !isTls());
   }
 
-  /// A text without what must not be told of these settings.
   String withoutSecrets(String text) {
     var clean = text;
     for (var secret : new Secret[] {accessKey, secretKey, sessionToken}) {

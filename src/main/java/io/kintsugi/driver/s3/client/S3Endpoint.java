@@ -3,10 +3,9 @@ package io.kintsugi.driver.s3.client;
 import java.net.URI;
 import org.jspecify.annotations.Nullable;
 
-/// Where the requests for a bucket go.
+/// The resolved address of a bucket.
 ///
-/// @param bucketPath what stands before keys in a path: `/` and the bucket, or nothing where the
-///   host tells it
+/// @param bucketPath `/<bucket>` in path style; empty in virtual-hosted style
 record S3Endpoint(boolean tls, String host, int port, String bucketPath) {
   private static final int HTTPS = 443;
   private static final int HTTP = 80;
@@ -22,20 +21,19 @@ record S3Endpoint(boolean tls, String host, int port, String bucketPath) {
     return new S3Endpoint(tls, host, port >= 0 ? port : tls ? HTTPS : HTTP, bucketPath);
   }
 
-  /// The bucket's own path ends in a slash only in the path style.
+  /// Returns the encoded request path. An empty key addresses the bucket.
   String path(String key) {
     return key.isEmpty() && !bucketPath.isEmpty()
         ? bucketPath
         : bucketPath + "/" + S3RequestSigner.encode(key, true);
   }
 
-  /// What the header `Host` says.
+  /// Returns the value of the `Host` header.
   String authority() {
     return port == (tls ? HTTPS : HTTP) ? host : host + ":" + port;
   }
 
-  /// Where a server says that the bucket is; null if it says nothing that can be followed. Nothing
-  /// leads from a connection that is kept secret to one that is not.
+  /// Returns the target of a redirect, or null if it is missing, malformed or a downgrade from TLS.
   @Nullable S3Endpoint redirected(S3DriverSettings settings, String location, String endpoint) {
     try {
       if (!location.isEmpty()) {

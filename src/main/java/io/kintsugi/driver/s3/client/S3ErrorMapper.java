@@ -11,7 +11,7 @@ import java.util.Set;
 import java.util.concurrent.TimeoutException;
 import javax.net.ssl.SSLException;
 
-/// What the refusals of a server, and its silence, mean to who asked for a name.
+/// Maps S3 error responses and transport failures to [DriverError], with credentials redacted.
 public final class S3ErrorMapper {
   private static final Set<String> MISCONFIGURED =
       Set.of(
@@ -51,7 +51,6 @@ public final class S3ErrorMapper {
     this.settings = settings;
   }
 
-  /// What an answer means that does not say that it is done.
   public DriverException refusal(String name, S3ClientResponse response) {
     return new DriverException(
         fault(name, response.status(), S3ResponseParser.problem(response.body())));
@@ -76,7 +75,7 @@ public final class S3ErrorMapper {
       case 412 -> new DriverError.Exists(name);
       case 408, 504 -> new DriverError.Timeout(name);
       case 502 -> new DriverError.Disconnected(name, text(status, problem));
-      // Without a word where there is no body, as of a question for an object's head.
+      // A response to HEAD has no body and therefore no SlowDown code.
       case 503 -> new DriverError.Throttled(name);
       default -> new DriverError.Io(name, text(status, problem));
     };
@@ -85,11 +84,10 @@ public final class S3ErrorMapper {
   private String text(int status, Problem problem) {
     var code = problem.code().isEmpty() ? "" : ", " + problem.code();
     var message = problem.message().isEmpty() ? "" : ": " + problem.message();
-    var text = "the server answers " + status + code + message;
+    var text = "the server returned HTTP " + status + code + message;
     return settings.withoutSecrets(text.length() > 500 ? text.substring(0, 500) : text);
   }
 
-  /// What it means that no answer came.
   public DriverException silence(String name, Throwable cause) {
     return cause instanceof DriverException told
         ? told

@@ -27,22 +27,23 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// One bucket by HTTP. It tries nothing again but what was never understood: where the server says
-/// that the bucket is elsewhere, that its clock shows something else, or where a connection that
-/// had been idle turned out to be closed.
+/// An asynchronous HTTP client that signs and sends requests for one bucket.
+///
+/// It retries only after a redirect, a region or clock correction, or, for retryable requests, a
+/// closed connection or an unreachable redirect target. All other failures are left to the caller.
 public final class S3HttpClient {
   private static final Logger LOG = LoggerFactory.getLogger(S3HttpClient.class);
   private static final Duration SKEW_TOLERATED = Duration.ofMinutes(2);
   private static final Duration CONNECT = Duration.ofSeconds(10);
   private static final Duration KEEP_ALIVE = Duration.ofSeconds(15);
 
-  /// Elsewhere, another clock, a closed connection: each at most once.
+  /// The first attempt plus one retry each for a redirect, clock skew and a closed connection.
   private static final int ATTEMPTS = 4;
 
-  /// Of a body, as it is told piece by piece.
+  /// The maximum size of a received body chunk.
   private static final int CHUNK_BYTES = 64 << 10;
 
-  /// Of an answer that is kept in memory whole, if nobody says otherwise.
+  /// The default limit for a buffered response body.
   public static final int RESPONSE_BYTES_MAX = 8 << 20;
 
   private final Vertx vertx;
@@ -51,7 +52,7 @@ public final class S3HttpClient {
   private final S3RequestSigner signer;
   private final HttpClient http;
 
-  /// All that comes from the server is told here, in its order.
+  /// All network callbacks run on this context, in order.
   private final Context context;
 
   private final Set<Promise<?>> underWay = ConcurrentHashMap.newKeySet();
@@ -72,7 +73,7 @@ public final class S3HttpClient {
     context = contextOf(vertx);
   }
 
-  /// One of its own, and not that of the verticle that makes the driver, which has enough to do.
+  /// Uses a new thread to obtain a separate context, keeping S3 traffic off the calling verticle's.
   private static Context contextOf(Vertx vertx) {
     var made = new CompletableFuture<Context>();
     Thread.ofPlatform()
@@ -109,12 +110,12 @@ public final class S3HttpClient {
     return closed;
   }
 
-  /// Sends a request whose body is here, and reads the whole answer.
+  /// Sends a buffered request and reads the complete response.
   public Future<S3ClientResponse> send(S3ClientRequest request) {
     return send(request, RESPONSE_BYTES_MAX, settings.timeout());
   }
 
-  /// @param maxBytes of the answer, which is refused beyond
+  /// @param maxBytes a longer response body fails the request
   public Future<S3ClientResponse> send(S3ClientRequest request, int maxBytes, Duration timeout) {
     return attempt(
         request,
@@ -124,7 +125,7 @@ public final class S3HttpClient {
         ATTEMPTS);
   }
 
-  /// Asks for so many bytes; some servers answer with more.
+  /// Sends a range request and truncates the body to `bytes`, since some servers send more.
   public Future<S3ClientResponse> range(S3ClientRequest request, int bytes) {
     return attempt(
         request,
@@ -134,9 +135,9 @@ public final class S3HttpClient {
         ATTEMPTS);
   }
 
-  /// An answer whose body is read piece by piece if it is a good one.
+  /// A response whose body is streamed.
   ///
-  /// @param download null if the answer is not a good one
+  /// @param download null for an error response
   public record Opened(S3ClientResponse response, @Nullable S3ResponseBody download) {}
 
   public Future<Opened> open(S3ClientRequest request) {
@@ -185,7 +186,7 @@ public final class S3HttpClient {
     underWay.add(promise);
     long timer =
         vertx.setTimer(
-            timeout.toMillis(), _ -> promise.tryFail(new TimeoutException("no answer in time")));
+            timeout.toMillis(), _ -> promise.tryFail(new TimeoutException("request timed out")));
     var options = options(request);
     context.runOnContext(_ -> exchange(request, options, reading, promise, sent));
     if (closed) {
@@ -213,12 +214,12 @@ public final class S3HttpClient {
         .compose(opened -> {
           if (promise.future().isComplete()) {
             opened.reset();
-            return Future.<HttpClientResponse>failedFuture(new TimeoutException("too late"));
+            return Future.<HttpClientResponse>failedFuture(new TimeoutException("request timed out waiting for a connection"));
           }
           sent.set(opened);
           told(opened);
           var body = request.body();
-          // Servers want to be told that there is no body where there might be one.
+          // Servers require `Content-Length: 0` on a PUT or POST without a body.
           boolean silent = body == null && request.isHarmless();
           return silent ? opened.send() : opened.send(body == null ? Buffer.buffer() : body);
         })
@@ -226,7 +227,7 @@ public final class S3HttpClient {
         .onComplete(promise::tryComplete, promise::tryFail);
   }
 
-  /// Begins a request whose body follows piece by piece.
+  /// Starts a request with a streamed body.
   public Future<S3RequestBody> upload(S3ClientRequest request) {
     Promise<S3RequestBody> promise = Promise.promise();
     var options = options(request);
@@ -240,9 +241,9 @@ public final class S3HttpClient {
         });
   }
 
-  /// What breaks a request is told by its answer.
+  /// Only logs, because the response future reports the same failure.
   private static void told(HttpClientRequest opened) {
-    opened.exceptionHandler(cause -> LOG.trace("a request broke", cause));
+    opened.exceptionHandler(cause -> LOG.trace("S3 request failed", cause));
   }
 
   private S3RequestBody upload(HttpClientRequest opened) {
@@ -281,7 +282,7 @@ public final class S3HttpClient {
     return options;
   }
 
-  /// @param cut what is longer than asked for is cut, and not refused
+  /// @param truncate true to truncate an oversized body instead of failing
   private static Future<S3ClientResponse> collect(
       HttpClientResponse response, int maxBytes, boolean cut) {
     Promise<S3ClientResponse> promise = Promise.promise();
@@ -294,7 +295,7 @@ public final class S3HttpClient {
         promise.tryComplete(new S3ClientResponse(response.statusCode(), response.headers(), body));
         response.request().reset();
       } else if (more) {
-        promise.tryFail(new IllegalStateException("the answer is longer than asked for"));
+        promise.tryFail(new IllegalStateException("the response exceeds the size limit"));
       } else {
         body.appendBuffer(bytes);
       }
@@ -305,7 +306,7 @@ public final class S3HttpClient {
     return promise.future();
   }
 
-  /// Takes to heart what a refusal says of place, region and time; whether there was something new.
+  /// Adopts the endpoint, region or time from an error response. Returns whether any changed.
   private boolean learn(S3ClientResponse response) {
     return switch (response.status()) {
       case 301, 302, 307, 308 -> moved(response);
@@ -315,8 +316,8 @@ public final class S3HttpClient {
     };
   }
 
-  /// Where the server had sent us nobody answers: from now on the endpoint is asked again, which
-  /// knows where the bucket is by now. False if that was asked.
+  /// Reverts to the configured endpoint after a transport failure, so that it can redirect again.
+  /// Returns false if it was already in use.
   private boolean returned() {
     var home = S3Endpoint.of(settings);
     boolean away = !target.equals(home);
@@ -324,7 +325,7 @@ public final class S3HttpClient {
     return away;
   }
 
-  /// Whoever is no server of buckets, such as a portal, leads to none.
+  /// Ignores redirects that do not come from an S3 server, such as a captive portal's.
   private boolean moved(S3ClientResponse response) {
     var before = target;
     var problem = S3ResponseParser.problem(response.body());
@@ -339,7 +340,7 @@ public final class S3HttpClient {
     boolean elsewhere = next != null && !next.equals(before);
     if (elsewhere) {
       target = Objects.requireNonNull(next);
-      LOG.info("bucket={} is at host={}", settings.bucket(), next.host());
+      LOG.info("Following S3 redirect bucket={} host={}", settings.bucket(), next.host());
     }
     boolean otherRegion = relocated(response);
     return otherRegion || elsewhere;
@@ -351,7 +352,7 @@ public final class S3HttpClient {
     boolean elsewhere = !found.isEmpty() && !found.equals(region);
     if (elsewhere) {
       region = found;
-      LOG.info("bucket={} is in region={}", settings.bucket(), found);
+      LOG.info("Switching S3 signing region bucket={} region={}", settings.bucket(), found);
     }
     return elsewhere;
   }
@@ -372,15 +373,15 @@ public final class S3HttpClient {
     if (off) {
       skew = found;
       LOG.warn(
-          "bucket={} the server's clock differs by {} s", settings.bucket(), found.toSeconds());
+          "Compensating for S3 server clock skew bucket={} skewSeconds={}", settings.bucket(), found.toSeconds());
     }
     return off;
   }
 
-  /// Everything under way fails; nothing stays open.
+  /// Closes all connections and fails the requests in flight.
   public void close() {
     closed = true;
-    http.close().onFailure(cause -> LOG.debug("bucket={} not closed", settings.bucket(), cause));
+    http.close().onFailure(cause -> LOG.debug("Failed to close S3 client bucket={}", settings.bucket(), cause));
     underWay.forEach(promise -> promise.tryFail(new HttpClosedException("the driver is closed")));
   }
 }

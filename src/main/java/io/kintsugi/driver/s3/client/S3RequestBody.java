@@ -12,8 +12,8 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
-/// The body of one request on its way to a server. Who writes waits until there is room: no more
-/// than a window of it is in memory.
+/// Streams a request body from a blocking thread. Writes block while the in-flight window is full,
+/// which bounds memory use.
 public final class S3RequestBody {
   private static final int WINDOW_BYTES = 1 << 20;
   private static final int PIECE_BYTES = 256 << 10;
@@ -39,8 +39,8 @@ public final class S3RequestBody {
     response.onComplete(done -> report(0, done.cause()));
   }
 
-  /// Sends all that remains in the buffer, or as much as can be before the server answers, which
-  /// then is a refusal.
+  /// Sends the buffer's remaining bytes. If the server responds early with an error, they are
+  /// discarded and [#finish] returns that response.
   public void write(ByteBuffer bytes) throws Exception {
     while (bytes.hasRemaining() && !response.isComplete()) {
       int length = Math.min(PIECE_BYTES, bytes.remaining());
@@ -72,7 +72,7 @@ public final class S3RequestBody {
       long left = timeout.toNanos();
       while (waitingBytes + bytes > WINDOW_BYTES && broken == null && !response.isComplete()) {
         if (left <= 0) {
-          throw new TimeoutException("the server takes no more bytes");
+          throw new TimeoutException("timed out sending the request body");
         }
         left = moved.awaitNanos(left);
       }
@@ -87,11 +87,11 @@ public final class S3RequestBody {
     }
   }
 
-  /// All is written: what the server says to it.
+  /// Ends the body and waits for the response.
   public S3ClientResponse finish() throws Exception {
     boolean early = response.isComplete();
     if (early) {
-      // What is left of the body is not wanted any more.
+      // The server does not want the remainder of the body.
       abort();
     } else {
       context.runOnContext(_ -> request.end());
@@ -99,12 +99,12 @@ public final class S3RequestBody {
     return BlockingFutures.on(response, timeout);
   }
 
-  /// Once it is answered, broken or aborted.
+  /// Runs the action when the request succeeds, fails or is aborted.
   public void whenOver(Runnable deed) {
     response.onComplete(_ -> deed.run());
   }
 
-  /// What was sent so far shall be nothing.
+  /// Resets the request so that the server discards the partial body.
   public void abort() {
     context.runOnContext(_ -> request.reset());
   }

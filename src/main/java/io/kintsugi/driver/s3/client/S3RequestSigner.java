@@ -18,7 +18,7 @@ import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 import org.jspecify.annotations.Nullable;
 
-/// Signature Version 4 in the headers of a request.
+/// Signs outgoing S3 requests with AWS Signature Version 4.
 @Pure
 public final class S3RequestSigner {
   private static final String ALGORITHM = "AWS4-HMAC-SHA256";
@@ -37,11 +37,11 @@ public final class S3RequestSigner {
     this.sessionToken = sessionToken;
   }
 
-  /// All headers to send: those given, which must hold `host`, and those of the signature.
+  /// Returns the given headers, which must include `host`, plus the signature headers.
   ///
-  /// @param path as it is sent
-  /// @param query as [#query] makes it
-  /// @param payload SHA-256 of the body in hexadecimal digits, or a word instead of it
+  /// @param path the encoded path
+  /// @param query the result of [#canonicalQuery]
+  /// @param payloadHash the body's SHA-256 in hexadecimal, or `UNSIGNED-PAYLOAD`
   SortedMap<String, String> sign(
       String method,
       String path,
@@ -97,7 +97,7 @@ public final class S3RequestSigner {
       mac.init(new SecretKeySpec(key, "HmacSHA256"));
       return mac.doFinal(text.getBytes(UTF_8));
     } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("every JDK has HmacSHA256", e);
+      throw new IllegalStateException("HmacSHA256 is not available in this JDK", e);
     }
   }
 
@@ -105,7 +105,7 @@ public final class S3RequestSigner {
     return value.strip().replaceAll(" {2,}", " ");
   }
 
-  /// The query as it is sent and signed.
+  /// Returns the query string in the form that is both sent and signed.
   static String query(Map<String, String> params) {
     return params.entrySet().stream()
         .map(param -> encode(param.getKey(), false) + "=" + encode(param.getValue(), false))
@@ -113,7 +113,7 @@ public final class S3RequestSigner {
         .collect(Collectors.joining("&"));
   }
 
-  /// Everything but letters, digits and `-._~` as percent signs; a slash stays where it divides.
+  /// Percent-encodes everything except letters, digits, `-._~` and optionally `/`.
   public static String encode(String text, boolean keepSlash) {
     var out = new StringBuilder(text.length() + 16);
     for (byte b : text.getBytes(UTF_8)) {

@@ -11,10 +11,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/// The body of one answer on its way from a server, taken in as fast as it comes: who asks for it
-/// says how much that may be. Were it held back, its connection would be as well, which may serve
-/// others as soon as the last byte has come, though nobody has read that yet. Used by one thread at
-/// a time.
+/// Lets one blocking thread read a response body while it arrives.
+///
+/// There is no backpressure; the caller bounds memory through the range it requests. The connection
+/// is therefore free as soon as the last byte arrives, however slow the reader is.
 public final class S3ResponseBody {
   private sealed interface Event {}
 
@@ -31,7 +31,7 @@ public final class S3ResponseBody {
   private @Nullable ByteBuffer current;
   private boolean ended;
 
-  /// All of the answer was taken from its connection; of the context alone.
+  /// Accessed only on the context.
   private boolean arrived;
 
   private S3ResponseBody(Context context, HttpClientResponse response, Duration timeout) {
@@ -40,7 +40,7 @@ public final class S3ResponseBody {
     this.timeout = timeout;
   }
 
-  /// To be called before the first byte comes, where the answer is told.
+  /// Must be called on the response's context before any body data is delivered.
   static S3ResponseBody of(Context context, HttpClientResponse response, Duration timeout) {
     var download = new S3ResponseBody(context, response, timeout);
     response.handler(bytes -> download.events.add(new Piece(ByteBuffer.wrap(bytes.getBytes()))));
@@ -52,7 +52,7 @@ public final class S3ResponseBody {
     return download;
   }
 
-  /// Fills the buffer; what is missing then is missing in the answer.
+  /// Fills the buffer, stopping early only at the end of the body.
   public void read(ByteBuffer target) throws Exception {
     long end = System.nanoTime() + timeout.toNanos();
     while (target.hasRemaining() && !ended) {
@@ -76,11 +76,11 @@ public final class S3ResponseBody {
       }
       case Broken(var cause) ->
           throw cause instanceof Exception e ? e : new HttpClosedException(cause.toString());
-      case null -> throw new TimeoutException("the rest of the answer does not come");
+      case null -> throw new TimeoutException("timed out reading the response body");
     };
   }
 
-  /// Gives the connection up, if not all has come.
+  /// Resets the connection if the body has not been fully received.
   public void close() {
     context.runOnContext(_ -> {
       if (!arrived) {

@@ -19,35 +19,34 @@ import javax.xml.stream.XMLStreamConstants;
 import javax.xml.stream.XMLStreamException;
 import org.jspecify.annotations.Nullable;
 
-/// What servers say in XML. Nothing outside of the document is ever looked at.
+/// Parses the XML bodies of S3 responses. DTDs and external entities are rejected.
 public final class S3ResponseParser {
   private static final int DEPTH_MAX = 16;
   private static final XMLInputFactory FACTORY = factory();
 
-  /// One object of a listing.
   public record Item(String key, long sizeBytes, Instant modified, String etag) {}
 
-  /// Part of a listing.
+  /// One page of ListObjectsV2.
   ///
-  /// @param token to go on with; null at its end
+  /// @param token the continuation token; null on the last page
   public record Listing(List<Item> items, List<String> prefixes, @Nullable String token) {}
 
-  /// An upload in parts that has not ended.
+  /// An incomplete multipart upload.
   public record Begun(String key, String uploadId, Instant initiated) {}
 
-  /// Part of a listing of uploads.
+  /// One page of ListMultipartUploads.
   ///
-  /// @param nextKey where the next part begins; empty at the end
+  /// @param nextKey the key marker for the next page; empty on the last
   public record Uploads(
       List<Begun> begun, boolean isTruncated, String nextKey, String nextUploadId) {}
 
-  /// What went wrong; empty where nothing is said.
+  /// An S3 error body. Absent fields are empty.
   record Problem(String code, String message, String region, String endpoint) {
     static final Problem NONE = new Problem("", "", "", "");
   }
 
   private interface Reader {
-    /// @param path of the element below the root, with `/` between names
+    /// @param path the `/`-separated element names below the root
     void element(String path, String text);
   }
 
@@ -61,7 +60,7 @@ public final class S3ResponseParser {
     return factory;
   }
 
-  /// What an answer says of a failure, whatever it is.
+  /// Returns [ErrorDocument#NONE] if the body is not a valid error document.
   static Problem problem(Buffer body) {
     try {
       return isError(body) ? read(body) : Problem.NONE;
@@ -79,7 +78,7 @@ public final class S3ResponseParser {
         values.getOrDefault("Endpoint", ""));
   }
 
-  /// Whether a document is one of an error, with whatever status it came.
+  /// Returns whether the root element is `Error`.
   static boolean isError(Buffer body) {
     try {
       return root(body).equals("Error");
@@ -88,11 +87,10 @@ public final class S3ResponseParser {
     }
   }
 
-  /// The text of an element that stands right below the root.
   public static String text(Buffer body, String element) throws IOException {
     var text = values(body).get(element);
     if (text == null || text.isEmpty()) {
-      throw new IOException("an answer without " + element);
+      throw new IOException("the response has no element " + element);
     }
     return text;
   }
@@ -123,18 +121,18 @@ public final class S3ResponseParser {
           }
         },
         roots);
-    require(roots.getFirst().equals("ListBucketResult"), "it is no listing");
+    require(roots.getFirst().equals("ListBucketResult"), "expected ListBucketResult");
     boolean encoded = values.getOrDefault("EncodingType", "").equals("url");
     boolean truncated = values.getOrDefault("IsTruncated", "false").equals("true");
     var token = values.get("NextContinuationToken");
-    require(!truncated || (token != null && !token.isEmpty()), "it does not say how it goes on");
+    require(!truncated || (token != null && !token.isEmpty()), "truncated listing without a continuation token");
     try {
       return new Listing(
           items.stream().map(item -> item(item, encoded)).toList(),
           prefixes.stream().map(prefix -> decode(prefix, encoded)).toList(),
           truncated ? token : null);
     } catch (IllegalArgumentException e) {
-      throw new IOException("a listing with numbers or names that are none", e);
+      throw new IOException("the listing contains an invalid size or key", e);
     }
   }
 
@@ -164,7 +162,7 @@ public final class S3ResponseParser {
           }
         },
         roots);
-    require(roots.getFirst().equals("ListMultipartUploadsResult"), "it lists no uploads");
+    require(roots.getFirst().equals("ListMultipartUploadsResult"), "expected ListMultipartUploadsResult");
     return new Uploads(
         begun,
         values.getOrDefault("IsTruncated", "false").equals("true"),
@@ -174,7 +172,7 @@ public final class S3ResponseParser {
 
   private static Instant instant(String text) {
     try {
-      // Questions about one object are answered in whole seconds, and must not differ from this.
+      // Match the one-second precision of Last-Modified, so that listings and HEAD agree.
       return Instant.parse(text).truncatedTo(ChronoUnit.SECONDS);
     } catch (DateTimeException e) {
       return Instant.EPOCH;
@@ -191,7 +189,7 @@ public final class S3ResponseParser {
     return first.getFirst();
   }
 
-  /// Servers send blanks before a late answer, to keep the connection alive.
+  /// Servers send whitespace during long operations to keep the connection alive.
   private static byte[] stripped(Buffer body) {
     return body.toString(UTF_8)
         .strip()
@@ -211,7 +209,7 @@ public final class S3ResponseParser {
               roots.add(xml.getLocalName());
             }
             path.addLast(xml.getLocalName());
-            require(path.size() <= DEPTH_MAX, "it is too deep");
+            require(path.size() <= DEPTH_MAX, "nesting is too deep");
             text.setLength(0);
           }
           case XMLStreamConstants.CHARACTERS, XMLStreamConstants.CDATA ->
@@ -222,27 +220,27 @@ public final class S3ResponseParser {
             text.setLength(0);
           }
           case XMLStreamConstants.DTD, XMLStreamConstants.ENTITY_REFERENCE ->
-              throw new IOException("it has a document type");
+              throw new IOException("invalid XML response: DTDs are not allowed");
           default -> {
-            // Comments and instructions say nothing.
+            // Ignore comments and processing instructions.
           }
         }
       }
-      require(!roots.isEmpty(), "it has no element");
+      require(!roots.isEmpty(), "no root element");
     } catch (XMLStreamException | IllegalArgumentException e) {
-      throw new IOException("an answer that cannot be read as XML", e);
+      throw new IOException("invalid XML response", e);
     }
   }
 
   private static void require(boolean holds, String otherwise) throws IOException {
     if (!holds) {
-      throw new IOException("an answer that cannot be read as XML: " + otherwise);
+      throw new IOException("invalid XML response: " + otherwise);
     }
   }
 
-  /// The question that makes one object of parts.
+  /// Builds the body of a CompleteMultipartUpload request.
   ///
-  /// @param etags of the parts from 1 on
+  /// @param etags the parts' ETags in order
   public static byte[] parts(List<String> etags) {
     var xml =
         new StringBuilder(

@@ -1,4 +1,5 @@
-/// Describe this package.
+/// A minimal S3 client on Vert.x HTTP: request signing, streamed bodies, XML parsing and error
+/// mapping.
 @NullMarked
 package io.kintsugi.driver.s3.client;
 

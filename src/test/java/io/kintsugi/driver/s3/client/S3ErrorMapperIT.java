@@ -30,12 +30,12 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/// S3 origins whose server is slow, cut off, or dies in the middle (B6, B9).
+/// Tests the S3 driver against slow, disconnected and crashing servers (B6, B9).
 class S3ErrorMapperIT {
-  /// Of each step: less than usual, and enough for a slow machine.
+  /// Shorter than the default, but sufficient for a slow machine.
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
 
-  /// What a whole call may take with all that comes around it: less than a usual step alone.
+  /// The bound for a whole call; below the default timeout.
   private static final Duration LIMIT = Duration.ofSeconds(20);
 
   private static final byte[] CONTENT = content(24_000_000);
@@ -69,7 +69,7 @@ class S3ErrorMapperIT {
       server = S3Servers.proxy(Files.createDirectories(directory.resolve(root)));
     }
     wire = new FaultyWire(vertx, server.port());
-    // A server that was just started takes its time.
+    // Set up with the default timeout, because a new server is slow.
     driver = new S3Driver(vertx, server.settings(root + "/"));
     driver.createRoot();
     driver.createDirectory("objects");

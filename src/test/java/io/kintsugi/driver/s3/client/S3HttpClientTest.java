@@ -40,13 +40,13 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.slf4j.LoggerFactory;
 
-/// What an S3 origin makes of answers that servers give seldom (B1, B9).
+/// Tests the S3 driver against unusual server responses (B1, B9).
 class S3HttpClientTest {
   private static final byte[] SMALL = "content".getBytes(UTF_8);
   private static final DateTimeFormatter STAMP =
       DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT);
 
-  /// What comes within it came before the usual time-out.
+  /// Below the default timeout.
   private static final Duration SOON = Duration.ofSeconds(20);
 
   private static Vertx vertx;
@@ -100,7 +100,7 @@ class S3HttpClientTest {
   void aServerThatWritesANameTwiceIsFoundOutAndEachNameIsAskedForFirst() throws Exception {
     server.first =
         request -> {
-          // As if it had never heard of the condition.
+          // Simulate a server that ignores the condition.
           request.headers().remove("if-none-match");
           return false;
         };
@@ -269,9 +269,9 @@ class S3HttpClientTest {
           }
           return false;
         };
-    assertThat(faultOf(() -> write("objects/0a1/x", SMALL)).text()).contains("other bytes");
+    assertThat(faultOf(() -> write("objects/0a1/x", SMALL)).text()).contains("ETag does not match");
     assertThat(faultOf(() -> write("objects/0a1/x", new byte[2_000_000])).text())
-        .contains("other bytes");
+        .contains("ETag does not match");
   }
 
   @Test
@@ -315,7 +315,7 @@ class S3HttpClientTest {
     var connections = new AtomicInteger();
     server.first =
         request -> {
-          // The second answer for bytes ends in the middle.
+          // Truncate the second range response.
           if (request.getHeader("range") != null && connections.incrementAndGet() == 2) {
             var range = request.getHeader("range").substring(6).split("-", -1);
             int from = Integer.parseInt(range[0]);
@@ -358,7 +358,7 @@ class S3HttpClientTest {
     server.first =
         request -> {
           request.pause();
-          // But for the questions whether the root and a folder are there.
+          // Only the existence checks for the root and the directory get a response.
           var uri = request.uri();
           boolean root = uri.equals("/b") || uri.equals("/b/p/.kintsugi");
           return !root && !uri.contains("prefix=p%2Fobjects");
@@ -367,7 +367,7 @@ class S3HttpClientTest {
     assertThat(faultOf(() -> hasty.sizeOf("objects/0a1/x")))
         .isInstanceOf(DriverError.Timeout.class);
     assertThat(faultOf(() -> hasty.list(""))).isInstanceOf(DriverError.Timeout.class);
-    // The server does not even take the bytes: sockets hold some, the rest stays here.
+    // The server reads nothing, so the write blocks once the socket buffers are full.
     try (var file = hasty.createReplacing("objects/0a1/z", 60 << 20)) {
       assertThat(faultOf(() -> file.write(ByteBuffer.allocate(60 << 20))))
           .isInstanceOf(DriverError.Timeout.class);
@@ -390,7 +390,7 @@ class S3HttpClientTest {
   }
 
   @Test
-  @DisplayName("B9: parts that a broken connection left at the server are given up later")
+  @DisplayName("B9: a failed multipart abort is retried later")
   void partsThatWereLeftAreGivenUpLater() throws Exception {
     server.first =
         request -> {
@@ -458,7 +458,7 @@ class S3HttpClientTest {
     }
   }
 
-  /// B9: in no text, whatever goes wrong and however much is logged.
+  /// B9: neither errors nor trace logs may contain credentials.
   @Test
   void noSecretIsTold() throws Exception {
     var settings = server.settings();

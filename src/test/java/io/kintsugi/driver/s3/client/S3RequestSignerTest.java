@@ -30,7 +30,7 @@ class S3RequestSignerTest {
   private final S3RequestSigner signer =
       new S3RequestSigner(new Secret(ACCESS_KEY), new Secret(SECRET_KEY), null);
 
-  /// The examples in the documentation of S3.
+  /// The examples from the S3 documentation.
   @ParameterizedTest
   @CsvSource({
     "GET,/test.txt,'',range:bytes=0-9,f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41",
@@ -69,7 +69,6 @@ class S3RequestSignerTest {
         .endsWith("Signature=98ad721746da40c64f1a55b78f14c238d841ea1380cd77a1b5971af0ece108bd");
   }
 
-  /// The client that people's programs use is the judge.
   @ParameterizedTest
   @ValueSource(
       strings = {
