@@ -23,7 +23,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.regex.Pattern;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -214,7 +216,7 @@ class ArchitectureTest {
     var roots =
         CODE.stream()
             .filter(type -> type.isAssignableTo(Deployable.class))
-            .filter(type -> type.getModifiers().contains(JavaModifier.PUBLIC))
+            .filter(type -> type.getModifiers().contains(JavaModifier.PUBLIC) && !type.isInterface())
             .map(JavaClass::getName)
             .collect(Collectors.toSet());
     assertThat(listed).isEqualTo(roots);
@@ -232,40 +234,22 @@ class ArchitectureTest {
 
   @Test
   void everyCallHasExactlyOneAnswerer() throws IOException {
-    for (var call : callNames()) {
-      assertThat(answerers(call)).as("features that handle %s", call).hasSize(1);
-    }
-  }
-
-  /// Returns `Contract.CONSTANT` for every RPC method.
-  private static Set<String> callNames() {
-    var names = new HashSet<String>();
-    for (var type : CODE) {
-      if (type.getPackageName().startsWith(BASE + ".contract")) {
-        type.getFields().stream()
-            .filter(field -> field.getRawType().isEquivalentTo(RpcMethod.class))
-            .forEach(field -> names.add(type.getSimpleName() + "." + field.getName()));
-      }
-    }
-    return names;
-  }
-
-  /// Returns the features whose source registers a handler for the call.
-  private static Set<String> answerers(String call) throws IOException {
-    var contract = call.substring(0, call.indexOf('.'));
-    var constant = call.substring(call.indexOf('.') + 1);
-    var found = new HashSet<String>();
+    var registration = Pattern.compile("\\b(?:answer|handle)\\w*\\(\\s*(?:env,\\s*)?(\\w+Contract\\.[A-Z_]+)");
+    var handlers = new HashMap<String, Set<String>>();
     for (var feature : FEATURES) {
       for (var text : sources(Path.of("src/main/java/io/kintsugi", feature))) {
-        var flat = text.replaceAll("\\s+", "");
-        boolean imported = text.contains("." + contract + "." + constant + ";");
-        if (flat.matches("(?s).*(answer|handle)\\((env,)?" + contract + "\\." + constant + "[,.].*")
-            || (imported && flat.matches("(?s).*(answer|handle)\\(" + constant + "[,.].*"))) {
-          found.add(feature);
-        }
+        registration.matcher(text).results()
+            .forEach(match -> handlers.computeIfAbsent(match.group(1), _ -> new HashSet<>()).add(feature));
       }
     }
-    return found;
+    var methods = CODE.stream()
+        .flatMap(type -> type.getFields().stream())
+        .filter(field -> field.getOwner().getPackageName().startsWith(BASE + ".contract"))
+        .filter(field -> field.getRawType().isEquivalentTo(RpcMethod.class))
+        .map(field -> field.getOwner().getSimpleName() + "." + field.getName())
+        .toList();
+    assertThat(handlers).isNotEmpty().containsOnlyKeys(methods);
+    handlers.forEach((method, features) -> assertThat(features).as(method).hasSize(1));
   }
 
   private static List<String> sources(Path directory) throws IOException {

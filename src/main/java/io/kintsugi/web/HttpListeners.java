@@ -12,6 +12,7 @@ import io.vertx.core.http.HttpServerRequest;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import io.vertx.core.net.SocketAddress;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -104,11 +105,11 @@ public final class HttpListeners {
 
   private Future<Integer> bind(String host, int port, List<HttpServer> servers) {
     return vertx
-        .createHttpServer(new HttpServerOptions(options).setHost(host).setPort(port))
+        .createHttpServer(options)
         .connectionHandler(connected)
         .requestHandler(handler)
         .invalidRequestHandler(garbled)
-        .listen()
+        .listen(port < 0 ? SocketAddress.sharedRandomPort(-port, host) : SocketAddress.inetSocketAddress(port, host))
         .map(server -> {
           servers.add(server);
           return server.actualPort();

@@ -176,7 +176,7 @@ class ContractTest {
       case "double", "Double" -> random.nextInt(1000) / 8.0;
       case "boolean", "Boolean" -> random.nextBoolean();
       case "Instant" -> Instant.ofEpochMilli(random.nextInt(Integer.MAX_VALUE));
-      case "Payload" -> InlineBytes.of(Integer.toString(random.nextInt()).getBytes(UTF_8));
+      case "InlineBytes" -> InlineBytes.of(Integer.toString(random.nextInt()).getBytes(UTF_8));
       case "String" -> "text \"ü\u0000\uD83D\uDE00 " + random.nextInt();
       default -> throw new AssertionError("No random value generator for " + c);
     };

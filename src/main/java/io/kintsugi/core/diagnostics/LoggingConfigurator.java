@@ -21,7 +21,7 @@ public final class LoggingConfigurator {
 
   /// The node's level is set on its class, because all features would inherit a level set on its
   /// package.
-  private static final String NODE_CLASS = OURS + "Node";
+  private static final String NODE_CLASS = OURS + "KintsugiNode";
 
   private static final List<String> LEVELS =
       List.of("trace", "debug", "info", "warn", "error", "off");

@@ -1,5 +1,6 @@
 package io.kintsugi.core.diagnostics;
 
+import io.vertx.core.Context;
 import io.vertx.core.Vertx;
 import io.vertx.core.internal.ContextInternal;
 import io.vertx.core.internal.VertxBootstrap;
@@ -21,7 +22,7 @@ public final class TraceContext {
 
   /// Returns the current trace id, or null outside a request.
   public static @Nullable String current() {
-    return Vertx.currentContext() instanceof ContextInternal context
+    return Vertx.currentContext() instanceof Context context
         ? context.getLocal(LOCAL, AccessMode.CONCURRENT)
         : null;
   }

@@ -12,7 +12,6 @@ import io.vertx.core.eventbus.DeliveryOptions;
 import io.vertx.core.eventbus.EventBus;
 import io.vertx.core.eventbus.MessageProducer;
 import io.vertx.core.internal.ContextInternal;
-import io.vertx.core.internal.VertxInternal;
 import io.vertx.core.tracing.TracingPolicy;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -68,13 +67,13 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
   public StreamMultiplexer(Vertx vertx, String node, Limits limits) {
     this.limits = limits;
     events = vertx.eventBus();
-    context = ((VertxInternal) vertx).getOrCreateContext().unwrap();
+    context = ((ContextInternal) vertx.getOrCreateContext()).unwrap();
     VertxMessageBus.installCodecs(events);
     address = "blob." + node + "." + TraceContext.fresh();
     registered =
         events.<StreamFrame>consumer(address, message -> receive(message.body())).completion();
     vertx.setPeriodic(limits.tickMillis(), _ -> tick());
-    context.addCloseHook(this);
+    context.closeFuture().add(this);
   }
 
   @Override
